@@ -219,8 +219,11 @@ impl Fetcher {
     /// Forgets a reader. Also called when the broker has closed it.
     pub(crate) fn remove(&mut self, id: u64, out: &mut Output) {
         let Some(Partition { topic, index, state, .. }) = self.by_id.remove(&id) else { return };
-        if self.ids.get_mut(&topic).is_some_and(|ids| ids.remove(&index).is_some() && ids.is_empty()) {
-            self.ids.remove(&topic);
+        if let Some(ids) = self.ids.get_mut(&topic) {
+            let was_listed = ids.remove(&index).is_some();
+            if was_listed && ids.is_empty() {
+                self.ids.remove(&topic);
+            }
         }
         if let State::Open(reader) = state {
             reader.close(out);

@@ -297,8 +297,11 @@ impl Producers {
 
     fn remove(&mut self, id: u64, error: Error) {
         let Some(Producer { topic, index, slots, first_batch, .. }) = self.by_id.remove(&id) else { return };
-        if self.ids.get_mut(&topic).is_some_and(|ids| ids.remove(&index).is_some() && ids.is_empty()) {
-            self.ids.remove(&topic);
+        if let Some(ids) = self.ids.get_mut(&topic) {
+            let was_listed = ids.remove(&index).is_some();
+            if was_listed && ids.is_empty() {
+                self.ids.remove(&topic);
+            }
         }
         if error.kind.is_retriable()
             && let Some((first, sequence)) = first_batch

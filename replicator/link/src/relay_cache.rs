@@ -53,7 +53,8 @@ pub(crate) struct SentCache(BoundedCache<BTreeSet<RegionName>>);
 impl SentCache {
     /// Whether a reference may replace the entry. Once per region only: a resend means that the reference missed.
     pub(crate) fn may_reference(&mut self, name: Position, to: &RegionName) -> bool {
-        self.0.by_position.get_mut(&name).is_some_and(|referenced| referenced.insert(to.clone()))
+        let Some(referenced) = self.0.by_position.get_mut(&name) else { return false };
+        referenced.insert(to.clone())
     }
 
     pub(crate) fn contains(&self, name: Position) -> bool {

@@ -144,7 +144,14 @@ impl Inventories {
         }
         // All namespaces share the revocations.
         let mut has_revocations = false;
-        resend.retain(|(_, kind)| *kind != StateKind::Revocations || !std::mem::replace(&mut has_revocations, true));
+        resend.retain(|(_, kind)| {
+            if *kind != StateKind::Revocations {
+                return true;
+            }
+            let is_first = !has_revocations;
+            has_revocations = true;
+            is_first
+        });
         core.inventories.insert(now.mono, region, namespaces);
         resend
     }

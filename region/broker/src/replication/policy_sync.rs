@@ -128,12 +128,11 @@ impl PolicySync {
         }
         if let Key::Tenant(tenant) = &parsed {
             let mirror = core.directory.tenant(tenant).and_then(|record| record.mirror.as_ref());
-            for region in mirror
-                .into_iter()
-                .flat_map(|mirror| &mirror.regions)
-                .filter(|region| self.mirrored.insert((*region).clone()))
-            {
-                send_under(keys::REVOKED_TOKENS, region, core, out);
+            for region in mirror.into_iter().flat_map(|mirror| &mirror.regions) {
+                let is_new = self.mirrored.insert(region.clone());
+                if is_new {
+                    send_under(keys::REVOKED_TOKENS, region, core, out);
+                }
             }
         }
         if let Key::Namespace(namespace) = &parsed {

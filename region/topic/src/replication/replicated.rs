@@ -414,8 +414,14 @@ impl ReplicatedSubs {
         let view = cursor_view(Some(cursor), log);
         if view.freed_mark().is_some() || !view.withheld().is_empty() {
             withholding.insert(id);
-        } else if let Some(replica) = by_sub.get_mut(&id).filter(|_| withholding.remove(&id)) {
-            links.keys().for_each(|region| replica.link_up(now, region.clone()));
+            return;
+        }
+        let Some(replica) = by_sub.get_mut(&id) else { return };
+        let was_withholding = withholding.remove(&id);
+        if was_withholding {
+            for region in links.keys() {
+                replica.link_up(now, region.clone());
+            }
         }
     }
 

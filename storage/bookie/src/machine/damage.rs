@@ -34,7 +34,10 @@ pub(super) struct DamagedEntries {
 impl DamagedEntries {
     /// Returns whether the entry was newly recorded.
     pub(super) fn insert(&mut self, ledger: LedgerId, entry: EntryId) -> bool {
-        self.entries.len() < ENTRIES_MAX && self.entries.insert((ledger, entry)) // I1
+        if self.entries.len() >= ENTRIES_MAX {
+            return false; // I1
+        }
+        self.entries.insert((ledger, entry))
     }
 
     pub(super) fn contains(&self, ledger: LedgerId, entry: EntryId) -> bool {
@@ -71,7 +74,11 @@ impl Bookie {
     pub(super) fn record_damage(&mut self, file: FileNo, from: u64, end: u64) -> usize {
         let mut recorded = 0;
         for (ledger, range) in self.index.entries_within(file, from, end) {
-            recorded += (range.first.0..range.end.0).filter(|at| self.damaged.insert(ledger, EntryId(*at))).count();
+            for entry in range.first.0..range.end.0 {
+                if self.damaged.insert(ledger, EntryId(entry)) {
+                    recorded += 1;
+                }
+            }
         }
         recorded
     }

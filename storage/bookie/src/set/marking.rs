@@ -118,7 +118,8 @@ impl Marking {
                 disks.run(disk, fx, |bookie, fx| bookie.member_mut().write_mark(ledger, mark, fx));
             }
         }
-        if self.in_flight.is_empty() && std::mem::take(&mut self.has_unrecorded_loss) {
+        if self.in_flight.is_empty() && self.has_unrecorded_loss {
+            self.has_unrecorded_loss = false;
             disks.run_all(fx, |bookie, fx| bookie.member_mut().finish_measuring(fx)); // I3
             fx.push(DiskSetEffect::Disk(DiskOutput::LossesRecorded { failed: disks.failed() }));
         }

@@ -71,8 +71,9 @@ impl Writer {
 
     /// Records an entry that the topic has or gets next, and returns the producer to send it with.
     pub(super) fn record(&mut self, body: &Bytes) -> usize {
-        let is_new =
-            self.dedup.as_mut().is_some_and(|dedup| entry::tagged::view(body).is_ok_and(|hints| dedup.push(&hints)));
+        let Some(dedup) = &mut self.dedup else { return PLAIN };
+        let Ok(hints) = entry::tagged::view(body) else { return PLAIN };
+        let is_new = dedup.push(&hints);
         if is_new { REPLICATOR } else { PLAIN }
     }
 

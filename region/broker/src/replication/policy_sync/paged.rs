@@ -59,11 +59,12 @@ impl PagedTransfers {
     pub(crate) fn start(&mut self, now: Mono, set: RecordSet<'_>, to: &RegionName, core: &BrokerContext) {
         let transfer = (set.prefix(), to.clone());
         let has_records = core.versioned_keys_under(&transfer.0).next().is_some();
-        if core.is_gateway
-            && set.is_shared(to, core)
-            && has_records
-            && self.positions.insert(transfer.clone(), format!("{}{}", transfer.0, char::MAX)).is_none()
-        {
+        if !core.is_gateway || !set.is_shared(to, core) || !has_records {
+            return;
+        }
+        let after_last_key = format!("{}{}", transfer.0, char::MAX);
+        let was_queued = self.positions.insert(transfer.clone(), after_last_key).is_some();
+        if !was_queued {
             self.queue.push_back(transfer);
             self.due.get_or_insert(now);
         }

@@ -36,8 +36,13 @@ impl AckBarriers {
 
     /// The region has the acknowledgements of this subscription, or no use for them. Returns true when that lifts the barrier.
     pub(crate) fn confirm(&mut self, region: &RegionName, sub: SubId) -> bool {
-        let is_last = self.0.get_mut(region).is_some_and(|(subs, _)| subs.remove(&sub) && subs.is_empty());
-        is_last && self.0.remove(region).is_some()
+        let Some((unconfirmed, _)) = self.0.get_mut(region) else { return false };
+        let was_unconfirmed = unconfirmed.remove(&sub);
+        if !was_unconfirmed || !unconfirmed.is_empty() {
+            return false;
+        }
+        self.0.remove(region);
+        true
     }
 }
 
