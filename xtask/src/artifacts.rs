@@ -43,7 +43,7 @@ struct ArtifactProfile {
 pub(crate) fn build(mut cargo: Command, priority: Priority) -> Result<Vec<Executable>> {
     cargo.args(["--message-format", "json-render-diagnostics"]);
     let mut cargo = steps::with_priority(cargo, priority);
-    eprintln!("    {cargo:?}");
+    steps::announce(&cargo);
     let output = cargo.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
     ensure!(output.status.success(), "the build failed ({})", output.status);
     Ok(executables(&String::from_utf8_lossy(&output.stdout)))

@@ -111,7 +111,7 @@ fn line(name: &str, outcome: &Outcome, took: Duration) -> String {
 
 /// Runs a command to completion, with inherited output.
 pub(crate) fn execute(command: &mut Command) -> Outcome {
-    eprintln!("    {command:?}");
+    announce(command);
     match command.status() {
         Ok(status) if status.success() => Outcome::Passed,
         Ok(status) => Outcome::Failed(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1)),
@@ -120,6 +120,22 @@ pub(crate) fn execute(command: &mut Command) -> Outcome {
             Outcome::Failed(1)
         }
     }
+}
+
+/// Prints a command with the variables that it sets. Its `Debug` form would also list the many that [`cargo`] removes.
+pub(crate) fn announce(command: &Command) {
+    let mut words = Vec::new();
+    if let Some(directory) = command.get_current_dir() {
+        words.push(format!("cd {} &&", directory.display()));
+    }
+    for (name, value) in command.get_envs() {
+        if let Some(value) = value {
+            words.push(format!("{}={}", name.display(), value.display()));
+        }
+    }
+    words.push(command.get_program().display().to_string());
+    words.extend(command.get_args().map(|argument| argument.display().to_string()));
+    eprintln!("    {}", words.join(" "));
 }
 
 /// The CPU priority of a command.
