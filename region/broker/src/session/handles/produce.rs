@@ -17,7 +17,7 @@ use api::request::{CreateProducer, PublishRequest, WORKER_CLIENT};
 use base::{Mono, OwnerId, TopicName};
 use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tenancy::accounts;
 use tenancy::{Object, Operation, Resource};
 use topic::call::spec::ProducerSpec;
@@ -35,8 +35,6 @@ const BOOT_DIGITS: usize = 6;
 pub(crate) struct ProducerHandle {
     pub slot: OwnerId,
     pub topic: TopicName,
-    /// The client has the permission to choose offsets, and sends them with each publish.
-    keeps_offsets: bool,
     _metadata: accounts::Charge,
 }
 
@@ -46,6 +44,15 @@ struct ConnProducers {
     open: BTreeMap<u64, ProducerHandle>,
     /// Recently closed by the broker; until this time, their in-flight messages are dropped without an error.
     closed: BTreeMap<u64, Mono>,
+    /// Open producers that may choose offsets, and send them with each publish. They are rare, and a flag would enlarge every handle.
+    keeping_offsets: BTreeSet<u64>,
+}
+
+impl ConnProducers {
+    fn remove(&mut self, producer_id: u64) -> Option<ProducerHandle> {
+        self.keeping_offsets.remove(&producer_id);
+        self.open.remove(&producer_id)
+    }
 }
 
 /// The producers of all connections.
@@ -91,7 +98,7 @@ impl Producers {
     /// Removes a producer that its topic closed; its in-flight messages are dropped for one keep-alive interval.
     pub(crate) fn forget(&mut self, conn: ConnId, producer_id: u64, env: &mut SessionEnv<'_>) {
         let (Some(session), Some(own)) = (env.sessions.get(&conn), self.by_conn.get_mut(&conn)) else { return };
-        if let Some(handle) = own.open.remove(&producer_id) {
+        if let Some(handle) = own.remove(producer_id) {
             own.closed.insert(producer_id, session.last_received + env.router.core.options.keep_alive);
             env.sessions.usage.release(handle.topic.tenant(), Resource::Producers);
         }
@@ -248,9 +255,12 @@ impl Producers {
         let slot = env.router.topics.by_name.get(name).copied().unwrap_or(context::owners::NO_REPLY);
         let own = self.by_conn.entry(key.conn).or_default();
         own.closed.remove(&key.producer_id);
-        let handle =
-            ProducerHandle { slot, topic: name.clone(), keeps_offsets: options.keeps_offsets, _metadata: metadata };
-        own.open.insert(key.producer_id, handle);
+        if options.keeps_offsets {
+            own.keeping_offsets.insert(key.producer_id);
+        } else {
+            own.keeping_offsets.remove(&key.producer_id);
+        }
+        own.open.insert(key.producer_id, ProducerHandle { slot, topic: name.clone(), _metadata: metadata });
     }
 
     /// Passes a message to its producer's topic.
@@ -265,10 +275,10 @@ impl Producers {
         env: &mut SessionEnv<'_>,
     ) -> Result<(), Throttle> {
         let key = ProducerKey { conn, producer_id: request.producer_id };
-        let Some(handle) = self.get(key) else {
+        let own = self.by_conn.get(&conn);
+        let Some(handle) = own.and_then(|own| own.open.get(&key.producer_id)) else {
             // The client may have sent the message before it learned that the broker has closed its producer.
-            let is_recently_closed =
-                self.by_conn.get(&conn).is_some_and(|own| own.closed.contains_key(&key.producer_id));
+            let is_recently_closed = own.is_some_and(|own| own.closed.contains_key(&key.producer_id));
             if !is_recently_closed {
                 let text = format!("producer {} had already been closed", key.producer_id);
                 env.reject_connection(conn, ErrorCode::Failed, &text);
@@ -277,7 +287,8 @@ impl Producers {
         };
 
         // A protocol's decoder keeps no state, so it cannot know that this producer's numbers are offsets.
-        let import = handle.keeps_offsets.then(|| request.to_import());
+        let keeps_offsets = own.is_some_and(|own| own.keeping_offsets.contains(&key.producer_id));
+        let import = keeps_offsets.then(|| request.to_import());
         let request = import.as_ref().unwrap_or(request);
         let outcome = env.router.with_topic(handle.slot, |topic, env| topic.handle_publish(key, request, charge, env));
         let Some(Err(throttle)) = outcome else { return Ok(()) };
@@ -294,7 +305,7 @@ impl Producers {
 
     pub(crate) fn close(&mut self, conn: ConnId, request_id: u64, producer_id: u64, env: &mut SessionEnv<'_>) {
         let key = ProducerKey { conn, producer_id };
-        let handle = self.by_conn.get_mut(&conn).and_then(|own| own.open.remove(&producer_id));
+        let handle = self.by_conn.get_mut(&conn).and_then(|own| own.remove(producer_id));
         env.cancel_pending(|handle| handle == ClientHandle::Producer(key));
         let Some(handle) = handle else {
             return env.router.out.emit(conn, ClientEvent::Success { request_id });
