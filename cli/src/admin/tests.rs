@@ -84,7 +84,8 @@ fn a_noun_lists_every_verb_or_its_policy_briefly() {
 #[test]
 fn a_missing_tenant_or_namespace_is_named() {
     let explained = |text: &str, what: &str| {
-        let failure = client::exit::Failure::refused(format!("{what} does not exist (HTTP 404)"));
+        let body = format!(r#"{{"reason":"{what} does not exist"}}"#).into_bytes();
+        let failure = client::http::HttpResponse { status: 404, body, headers: Vec::new() }.failure();
         super::name_missing(failure, &super::namespace_of(&request(text).unwrap())).to_string()
     };
     for text in ["tenants get acme", "namespaces policies acme/a", "topics stats acme/a/t", "schemas get acme/a/t"] {
