@@ -25,7 +25,7 @@ mod kind {
     /// The content of an admin request or response.
     pub(super) const CONTENT: u8 = 8;
     pub(super) const QUOTA_USAGE: u8 = 9;
-    pub(super) const TXN_MESSAGES: u8 = 10;
+    pub(super) const BROKER_MESSAGE: u8 = 10;
     pub(super) const REPAIR: u8 = 11;
     /// A prefix of another frame.
     pub(super) const LANE: u8 = 12;
@@ -57,7 +57,7 @@ pub enum ClusterFrame {
     /// The response, with the incarnation and id of the request.
     AdminResponse { incarnation: u64, id: u64, content: Bytes },
     /// A message between brokers (`broker::broker_message`). Sent only to nodes that read data format 6.
-    TxnMessages { content: Bytes },
+    BrokerMessage { content: Bytes },
     /// Messages between the leader's auditor and a repair worker. Sent only to nodes that read data format 10.
     Repair { content: Bytes },
 }
@@ -160,7 +160,7 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
         ClusterFrame::AdminResponse { incarnation, id, content } => {
             encode_admin(kind::ADMIN_RESPONSE, *incarnation, *id, content, out)
         }
-        ClusterFrame::TxnMessages { content } => encode_admin(kind::TXN_MESSAGES, 0, 0, content, out),
+        ClusterFrame::BrokerMessage { content } => encode_admin(kind::BROKER_MESSAGE, 0, 0, content, out),
         ClusterFrame::Repair { content } => encode_admin(kind::REPAIR, 0, 0, content, out),
     }
 }
@@ -205,14 +205,14 @@ fn decode_kind(kind: u8, mut opened: FrameReader, mut rest: Bytes) -> Result<Clu
         peer::expect_empty(&rest)?;
         return peer::finish(frame, &opened);
     }
-    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::TXN_MESSAGES | kind::REPAIR) {
+    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::BROKER_MESSAGE | kind::REPAIR) {
         let incarnation = opened.fields.try_get_u64()?;
         let id = opened.fields.try_get_u64()?;
         peer::finish((), &opened)?;
         let content = take_content(&rest)?;
         return Ok(match kind {
             kind::ADMIN_REQUEST => ClusterFrame::AdminRequest { incarnation, id, content },
-            kind::TXN_MESSAGES => ClusterFrame::TxnMessages { content },
+            kind::BROKER_MESSAGE => ClusterFrame::BrokerMessage { content },
             kind::REPAIR => ClusterFrame::Repair { content },
             _ => ClusterFrame::AdminResponse { incarnation, id, content },
         });
@@ -333,7 +333,7 @@ mod tests {
             ClusterFrame::Load { units: 70, read_only: false, is_filling: true, bundles: vec![bundle(1)] },
             ClusterFrame::AdminRequest { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
             ClusterFrame::AdminResponse { incarnation: 4, id: u64::MAX, content: Bytes::new() },
-            ClusterFrame::TxnMessages { content: Bytes::from_static(b"[]") },
+            ClusterFrame::BrokerMessage { content: Bytes::from_static(b"[]") },
             ClusterFrame::Repair { content: Bytes::from_static(b"{}") },
         ]
     }

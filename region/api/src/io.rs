@@ -200,8 +200,8 @@ pub enum BrokerInput {
         result: offload::OffloadResult,
     },
     JobDone(crate::job::JobDone),
-    /// A message that the broker of another node sent with [`BrokerEffect::TxnMessages`].
-    TxnMessages(Bytes),
+    /// A message that the broker of another node sent with [`BrokerEffect::BrokerMessage`].
+    BrokerMessage(Bytes),
 }
 
 /// All effects of a broker.
@@ -238,7 +238,7 @@ pub enum BrokerEffect {
     /// Run this in the pool; the result returns as [`BrokerInput::JobDone`].
     Job(crate::job::Job),
     /// A `broker::broker_message::BrokerMessage` for another node; it may be lost.
-    TxnMessages {
+    BrokerMessage {
         to: NodeId,
         content: Bytes,
     },

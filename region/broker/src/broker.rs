@@ -164,7 +164,7 @@ impl Broker {
             BrokerInput::JobDone(done) => {
                 self.router(now).with_persistent(done.owner, |topic, env| topic.handle_job_done(done, env));
             }
-            BrokerInput::TxnMessages(content) => self.handle_broker_message(now, &content),
+            BrokerInput::BrokerMessage(content) => self.handle_broker_message(now, &content),
             BrokerInput::Passwords(users) => self.with_clients(now, |_, env| Clients::reload_passwords(*users, env)),
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))

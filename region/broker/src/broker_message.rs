@@ -45,7 +45,7 @@ struct HoldJson {
 impl BrokerMessage {
     /// The effect that sends the message to a shard.
     pub(crate) fn into_effect(self, to: NodeId) -> BrokerEffect {
-        BrokerEffect::TxnMessages { to, content: self.encode() }
+        BrokerEffect::BrokerMessage { to, content: self.encode() }
     }
 
     fn encode(self) -> Bytes {

@@ -308,7 +308,7 @@ impl TestBroker {
                 std::mem::swap(&mut self.meta, self.storage.meta());
                 self.inbox.push_back(BrokerInput::Offload { id, result });
             }
-            BrokerEffect::TxnMessages { to, .. } => panic!("there is no node {to}"),
+            BrokerEffect::BrokerMessage { to, .. } => panic!("there is no node {to}"),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             BrokerEffect::Log(record) => self.debug_log.push(*record),
             BrokerEffect::Spans(spans) => panic!("spans I1: tracing is off, but got {spans:?}"),

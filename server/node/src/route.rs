@@ -410,8 +410,8 @@ impl Node {
             }
             BrokerEffect::Offload { id, request } => self.route_offload(now, id, request, out),
             BrokerEffect::Job(job) => out.push(Output::Job(job)),
-            BrokerEffect::TxnMessages { to, content } => {
-                out.push(Output::ClusterFrame { to, frame: ClusterFrame::TxnMessages { content } });
+            BrokerEffect::BrokerMessage { to, content } => {
+                out.push(Output::ClusterFrame { to, frame: ClusterFrame::BrokerMessage { content } });
             }
             BrokerEffect::FetchKeys { issuer } => out.push(Output::FetchKeys { issuer }),
             BrokerEffect::Alarm { text } => out.push(Output::Alarm { text }),

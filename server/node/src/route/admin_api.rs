@@ -77,7 +77,7 @@ impl Node {
             ClusterFrame::Repair { content } => {
                 self.with_auditor(|auditor, view, fx| auditor.handle_peer(now, &content, view, fx));
             }
-            ClusterFrame::TxnMessages { content } => self.send_to_broker(now, BrokerInput::TxnMessages(content)),
+            ClusterFrame::BrokerMessage { content } => self.send_to_broker(now, BrokerInput::BrokerMessage(content)),
             frame => self.with_gateway(|gateway, effects| gateway.handle_node_frame(from, frame, effects)),
         }
     }
