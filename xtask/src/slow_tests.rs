@@ -10,6 +10,7 @@ use crate::harnesses::{Job, Selection};
 const SLOW: &[(&str, &str, Selection)] = &[
     ("chaos/model", "integration", Selection::All),
     ("chaos/sim", "seeds", Selection::All),
+    ("cli", "integration", Selection::Only(&["bench::all_rows_are_measured_against_baselines_and_goals"])),
     (
         "protocols/amqp",
         "amqp",
