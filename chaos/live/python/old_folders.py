@@ -10,7 +10,7 @@ import pulsar
 from cluster import Cluster
 from compaction.compacted_topic import CompactedTopic
 from confluent_kafka import Consumer, Producer
-from formats import mqtt_shards
+from formats import mqtt_shards, past_clock
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
 from security.acl_fixtures import ACLS, list_acls
@@ -172,7 +172,9 @@ def main():
             folder = os.path.join(out, f"{version}-{name}")
             os.makedirs(folder)
             os.chdir(folder)
-            region = start(folder, os.path.join(KEPT, version, f"{name}.tar.xz"))
+            archive = os.path.join(KEPT, version, f"{name}.tar.xz")
+            past_clock.set_to_date_of(archive, out)
+            region = start(folder, archive)
             with open(os.path.join(folder, "manifest.json")) as file:
                 held = json.load(file)
             node = region if name == "alone" else region.nodes[0]

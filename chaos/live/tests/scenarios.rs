@@ -169,7 +169,7 @@ const MERGE_CHECK: &[Scenario] = &[
     // Write caching loses nothing in a crash, and only the end of a log in a power loss.
     waiting("storage/write_caching.py", 10),
     // Data directories of older versions open whole and go on.
-    waiting("old_folders.py", 30),
+    waiting("old_folders.py", 130),
     // TLS admits authenticated clients and takes new certificates while running.
     waiting("tls.py", 17),
 ];
