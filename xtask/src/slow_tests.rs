@@ -28,12 +28,22 @@ const SLOW: &[(&str, &str, Selection)] = &[
         ]),
     ),
     (
+        "region/admin",
+        "admin",
+        Selection::Only(&[
+            "registry::tests::a_request_whose_records_were_not_stored_leaves_no_trace",
+            "registry::tests::an_id_has_one_meaning_whatever_records_a_region_has_received",
+        ]),
+    ),
+    (
         "region/broker",
         "broker",
         Selection::Only(&[
             "topic_tests::group_hold::everything_that_ends_a_subscriptions_backlog_ends_that_of_a_group",
+            "topic_tests::kafka_cleanup::model::no_record_is_removed_before_the_configs_allow_it",
             "topic_tests::metadata_size::a_hundred_thousand_slow_topics_with_a_year_of_retention_fit_below_the_alert",
             "topic_tests::mirror::of_many_namespaces_a_round_announces_the_changed_ones_and_a_part_of_the_others",
+            "topic_tests::scale::consumers_of_every_type_join_and_leave_with_linear_work",
         ]),
     ),
     (
@@ -43,6 +53,13 @@ const SLOW: &[(&str, &str, Selection)] = &[
             "tests_keys::keys_keep_their_order_while_32_consumers_come_and_go_10000_times",
             "tests_keys::keys_keep_their_order_while_consumers_of_named_ranges_come_and_go",
         ]),
+    ),
+    ("storage/bookie", "bookie", Selection::Only(&["machine::tests::model::no_response_is_ever_contradicted"])),
+    ("storage/ledger", "sim", Selection::Only(&["seeded::every_seeded_bug_is_caught"])),
+    (
+        "storage/managed",
+        "managed",
+        Selection::Only(&["machine::tests::paging::a_million_ledgers_fit_and_a_rollover_writes_only_the_newest"]),
     ),
 ];
 
