@@ -229,6 +229,8 @@ impl TopicName {
     pub const GROUP_COORDINATOR: &'static str = "__transaction_kafka_groups";
     /// The local name of the topic that records a protected namespace's committed transactions for its standbys.
     pub const COMMIT_LOG: &'static str = "__transaction_commits";
+    /// The local name of the topic that coordinates the transactions of a namespace whose standbys are exact copies.
+    pub const TXN_LOG: &'static str = "__transaction_coordinator";
     /// Where format 8 stored the groups. It is an ordinary name, which a user's topic may have.
     pub const LEGACY_GROUPS: &'static str = "__meridian_groups";
 
@@ -344,6 +346,16 @@ impl TopicName {
     /// Whether this is the commit log of its namespace.
     pub fn is_commit_log(&self) -> bool {
         self.is_persistent() && self.local() == Self::COMMIT_LOG
+    }
+
+    /// Whether this is the transaction log of its namespace.
+    pub fn is_txn_log(&self) -> bool {
+        self.is_persistent() && self.local() == Self::TXN_LOG
+    }
+
+    /// Whether this is one of those two.
+    pub fn records_transactions(&self) -> bool {
+        self.is_commit_log() || self.is_txn_log()
     }
 
     /// Whether this is a system topic, used internally by Meridian or its clients and omitted from listings.

@@ -197,8 +197,8 @@ fn parse_boundary(text: &str) -> Option<u32> {
 
 /// The hash that places a topic (or one partition) in a bundle: CRC-32 over its full name.
 pub fn topic_hash(topic: &TopicName) -> u32 {
-    if topic.is_group_coordinator() {
-        // It shares a node with the topic whose groups it takes over.
+    if topic.is_group_coordinator() || topic.is_txn_log() {
+        // The former shares a node with the topic whose groups it takes over, and Kafka's clients find the latter beside it.
         return crc32(format!("persistent://{}/{}", topic.namespace(), TopicName::LEGACY_GROUPS).as_bytes());
     }
     if let Some(index) = topic.local().strip_prefix(SHARD_TOPIC_PREFIX).and_then(parse_index) {

@@ -15,7 +15,7 @@
 mod acls;
 mod change;
 pub(crate) mod functions;
-mod groups;
+pub(crate) mod groups;
 pub(crate) mod kafka;
 pub(crate) mod kafka_cleanup;
 pub(crate) mod kafka_log;
@@ -425,7 +425,9 @@ impl Directory {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
         let policies = self.with_service_rules(topic, self.with_function_rules(topic, policies));
-        Some(groups::with_log_rules(topic, policies))
+        let is_copied =
+            topic.is_system() && self.primary(topic.namespace()).is_some_and(|record| record.copies.is_some());
+        Some(groups::with_log_rules(topic, policies, is_copied))
     }
 
     /// The effective policies of a topic in this namespace that has no policies of its own.

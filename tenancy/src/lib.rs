@@ -72,6 +72,7 @@ pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use denial::Denied;
 pub use digest::digest_of;
 pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS, is_table_subscription};
+pub use directory::groups::topic_identity;
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 pub use directory::kafka_cleanup::{CleanupPolicy, KAFKA_TOMBSTONE_MS, KafkaCleanup};
 pub use directory::kafka_log::{

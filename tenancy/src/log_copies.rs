@@ -28,6 +28,10 @@ pub struct LogCopies {
     pub gaps: u64,
     /// A new topic skips only the gaps beyond these. No region that they were left for can have created it.
     pub closed_gaps: u64,
+    /// The tenure that the last failover began; 0 if there was none.
+    pub failover: Tenure,
+    /// The same for the last one whose new primary may have lacked something that a client had seen.
+    pub lossy_failover: Tenure,
 }
 
 impl LogCopies {
@@ -40,7 +44,8 @@ impl LogCopies {
     #[must_use]
     pub(crate) fn after_failover(self, before: u64, term: u64, gap: u64) -> Self {
         let gaps = self.gaps.saturating_add(term.saturating_sub(before).saturating_mul(gap)); // I2
-        Self { tenure: self.first_tenure_of(term).max(self.tenure.next()), gaps, ..self }
+        let tenure = self.first_tenure_of(term).max(self.tenure.next());
+        Self { tenure, gaps, failover: tenure, lossy_failover: tenure, ..self }
     }
 
     #[must_use]

@@ -49,6 +49,8 @@ pub(crate) struct Cluster {
     /// looks for all brokers, and would wait for these.
     down: Vec<MetadataResponseBroker>,
     leader_epoch: i32,
+    /// See [`NodeList::has_txn_log`].
+    has_txn_log: bool,
     /// From before the lookups, so that no former owner is named with its successor's epoch.
     owner_epochs: OwnerEpochs,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
@@ -105,6 +107,7 @@ impl Cluster {
                 extra,
                 down,
                 leader_epoch,
+                has_txn_log: list.has_txn_log,
                 owner_epochs,
                 brokers,
                 listener: scope.listener.clone(),
@@ -380,7 +383,8 @@ pub(crate) fn find_coordinator(
     })
 }
 
-/// The owner of each transaction coordinator; or one result for all, if this region does not serve the namespace.
+/// The owner of each transaction coordinator; or one result for all, if this region does not serve the namespace or that has a
+/// transaction log.
 fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Error>>> {
     let groups = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
     let scope = scope.clone();
@@ -389,7 +393,10 @@ fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Er
             Task::Done(vec![Err(Error::new(Code::TransactionalIdAuthorizationFailed, text))])
         }
         Ok(found) if found.region.is_some() => group_coordinator(&scope).map(|found| vec![found]),
-        _ => Cluster::load(&scope).then(|cluster| {
+        _ => Cluster::load(&scope).then(move |cluster| {
+            if cluster.has_txn_log {
+                return group_coordinator(&scope).map(|found| vec![found]);
+            }
             let topics = (0..).map_while(api::txn::coordinator_topic);
             let find = |topic: String| scope::lookup(topic.clone()).map(|found| (topic, found));
             Task::all(topics.map(|topic| find(topic.to_string()))).map(move |all| {

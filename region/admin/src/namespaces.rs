@@ -120,7 +120,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let own: Vec<_> = topics
         .take_while(|topic| {
             topic.is_group_coordinator()
-                || topic.is_commit_log()
+                || topic.records_transactions()
                 || FunctionTopic::of(topic).is_some()
                 || ServiceTopic::of(topic).is_some()
         })

@@ -43,6 +43,7 @@ pub mod top;
 pub mod topic_configs;
 pub mod topic_id;
 pub mod txn;
+pub mod txn_log;
 pub mod usage;
 
 pub use tenancy::acl;

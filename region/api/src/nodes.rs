@@ -29,6 +29,8 @@ pub struct NodeList {
     pub keep_address: bool,
     /// The nodes that are up.
     pub nodes: Vec<NodeAddresses>,
+    /// The namespace's transactions have their coordinator where its groups have theirs ([`crate::txn_log`]).
+    pub has_txn_log: bool,
     /// Empty except in a standby region.
     pub owners: BundleOwners,
 }

@@ -3,6 +3,7 @@
 use crate::commit_log::{self, CommitSignal};
 use crate::error::ErrorCode;
 use crate::producer_txn::{ProducerCall, ProducerEpoch, ProducerOutcome, ReplyTo};
+use crate::txn_log::{self, LogSignal};
 use base::{NamespaceName, Position, SubscriptionName, TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -108,6 +109,9 @@ pub struct TxnMessage {
     pub txn: TxnId,
     /// The participant; in a `Request` or `Response`, the coordinator's topic.
     pub topic: TopicName,
+    /// The namespace whose transaction log sends or gets the message, in the place of the coordinator that `txn` names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log: Option<NamespaceName>,
     pub signal: Signal,
 }
 
@@ -129,6 +133,25 @@ pub enum Signal {
     Response(ReplyTo, ProducerOutcome),
     /// Only in protected namespaces.
     Commit(Box<CommitSignal>),
+    /// Only with a transaction log.
+    Log(Box<LogSignal>),
+}
+
+impl Signal {
+    /// Whether it needs a frame of its own.
+    pub fn may_be_large(&self) -> bool {
+        match self {
+            Self::Commit(signal) => signal.may_be_large(),
+            Self::Log(signal) => signal.may_be_large(),
+            _ => false,
+        }
+    }
+}
+
+impl From<LogSignal> for Signal {
+    fn from(signal: LogSignal) -> Self {
+        Self::Log(Box::new(signal))
+    }
 }
 
 impl From<CommitSignal> for Signal {
@@ -150,18 +173,29 @@ pub struct Registration {
 }
 
 impl TxnMessage {
+    /// A producer's request to a region's coordinator, or to the transaction log of its namespace.
+    pub fn request(coordinator: u64, namespace: &NamespaceName, call: ProducerCall) -> Option<Self> {
+        let log = (coordinator == txn_log::COORDINATOR).then(|| namespace.clone());
+        let topic = log.as_ref().map_or_else(|| coordinator_topic(coordinator), txn_log::topic)?;
+        Some(Self { txn: TxnId { coordinator, sequence: 0 }, topic, log, signal: Signal::Request(Box::new(call)) })
+    }
+
     pub fn is_for_coordinator(&self) -> bool {
         match &self.signal {
             Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) => true,
             Signal::Register(_) | Signal::End(_) | Signal::Response(..) => false,
             Signal::Commit(signal) => matches!(**signal, CommitSignal::Described(_) | CommitSignal::Recorded),
+            Signal::Log(signal) => signal.is_for_log() || matches!(**signal, LogSignal::Reply(..)),
         }
     }
 
     /// The topic whose owner gets the message.
     pub fn destination(&self) -> Option<TopicName> {
         match &self.signal {
-            _ if self.is_for_coordinator() => coordinator_topic(self.txn.coordinator),
+            Signal::Log(signal) if matches!(**signal, LogSignal::Reply(..)) => coordinator_topic(self.txn.coordinator),
+            _ if self.is_for_coordinator() => {
+                self.log.as_ref().map_or_else(|| coordinator_topic(self.txn.coordinator), txn_log::topic)
+            }
             Signal::Commit(signal) if matches!(**signal, CommitSignal::Applied(_) | CommitSignal::AwaitApplied(_)) => {
                 commit_log::topic(self.topic.namespace())
             }
@@ -175,6 +209,7 @@ impl TxnMessage {
             Signal::Register(wanted) => Signal::Registered { access: wanted.access, refusal: Some(reason.to_owned()) },
             Signal::End(_) => Signal::Ended,
             Signal::Commit(signal) => signal.refused()?.into(),
+            Signal::Log(signal) => signal.refused()?.into(),
             Signal::Request(call) => {
                 Signal::Response(call.reply_to, Err((ErrorCode::CoordinatorNotFound, reason.to_owned())))
             }

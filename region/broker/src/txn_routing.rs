@@ -1,6 +1,7 @@
 //! Carries messages between transaction coordinators and topics to the node that owns their destination.
 //!
-//! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
+//! A message is dropped if its destination has no owner or has moved. Its sender repeats it. The messages of transaction logs go
+//! to other regions too (ADR 0065).
 
 use crate::broker_message::BrokerMessage;
 use crate::router::TopicRouter;
@@ -10,12 +11,15 @@ use api::event::ClientEvent;
 use api::io::{BrokerEffect, ConnId};
 use api::producer_txn::ProducerTxnResponse;
 use api::txn::{Signal, TxnMessage};
-use base::NodeId;
+use api::txn_log::LogSignal;
+use base::{NodeId, RegionName, TopicName};
+use context::BrokerContext;
 use context::outbox::Outbox;
 use membership::Owner;
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
 use topic::log::replay::CreateTopic;
+use wire::region::RegionMessage;
 
 /// Messages in one frame between nodes.
 const FRAME_MESSAGES_MAX: usize = 256;
@@ -37,15 +41,20 @@ impl TxnRouting {
             _ => (),
         }
         let Some(to) = message.destination() else { return };
+        let Some(region) = region_of(&message, &to, router.core) else { return };
+        if *region != router.core.options.region_name {
+            // Names and numbers always serialise.
+            let message =
+                RegionMessage::Transaction { message: serde_json::to_vec(&message).unwrap_or_default().into() };
+            return router.out.send_message(region.clone(), router.core.options.region, message);
+        }
         if router.core.directory.namespace(to.namespace()).is_none() {
             let reason = format!("namespace {} does not exist", to.namespace());
             return TopicCall::Txn(Box::new(message)).reject(api::event::ErrorCode::TopicNotFound, &reason, router.out);
         }
         match router.core.owner_of(&to) {
             Owner::Local { .. } => deliver(message, router),
-            Owner::Remote(node) if matches!(&message.signal, Signal::Commit(signal) if signal.may_be_large()) => {
-                router.out.effect(frame_for(node, vec![message]))
-            }
+            Owner::Remote(node) if message.signal.may_be_large() => router.out.effect(frame_for(node, vec![message])),
             Owner::Remote(node) if router.core.is_format_6_enabled() => {
                 self.outgoing.entry(node).or_default().push(message)
             }
@@ -58,6 +67,16 @@ impl TxnRouting {
         }
     }
 
+    /// Handles the content of a [`RegionMessage::Transaction`]. It is dropped if the two regions disagree on the primary.
+    pub(crate) fn receive_from_region(&mut self, content: &[u8], router: &mut TopicRouter<'_>) {
+        let Ok(message) = serde_json::from_slice::<TxnMessage>(content) else { return };
+        let core = &router.core;
+        let region = message.destination().and_then(|to| region_of(&message, &to, core));
+        if message.log.is_some() && region == Some(&core.options.region_name) {
+            self.route(message, router);
+        }
+    }
+
     pub(crate) fn flush(&mut self, out: &mut Outbox) {
         while let Some((to, messages)) = self.outgoing.pop_first() {
             let mut messages = messages.into_iter();
@@ -66,6 +85,23 @@ impl TxnRouting {
             }
         }
     }
+}
+
+/// The region in which a message's destination serves; `None` if that region is not known.
+fn region_of<'a>(message: &TxnMessage, to: &TopicName, core: &'a BrokerContext) -> Option<&'a RegionName> {
+    let own = &core.options.region_name;
+    match &message.signal {
+        Signal::Log(signal) if signal.is_of_pass() => return Some(own),
+        Signal::Log(signal) => {
+            if let LogSignal::Reply(region, _) = **signal {
+                return if region == core.options.region { Some(own) } else { core.region_names.get(&region) };
+            }
+        }
+        Signal::Request(_) => return Some(own),
+        _ => (),
+    }
+    let is_copied = message.log.is_some() && core.log_copies(to.namespace()).is_some();
+    Some(core.directory.protected_primary(to.namespace()).filter(|_| is_copied).unwrap_or(own))
 }
 
 fn frame_for(to: NodeId, messages: Vec<TxnMessage>) -> BrokerEffect {
@@ -91,10 +127,12 @@ fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {
             to.is_group_coordinator() || router.core.is_existing_partition(&to)
         }
         Signal::Commit(signal) => to.is_group_coordinator() || matches!(**signal, CommitSignal::Record(_)),
+        Signal::Log(signal) => to.is_group_coordinator() && matches!(**signal, LogSignal::Parts(..)),
         _ => false,
     };
+    let is_of_pass = matches!(&message.signal, Signal::Log(signal) if signal.is_of_pass());
     // A coordinator that was deleted starts empty, and aborts what topics still know of it.
-    let create = match message.is_for_coordinator() || is_first_use {
+    let create = match (message.is_for_coordinator() && !is_of_pass) || is_first_use {
         true => CreateTopic::IfAbsent { properties: BTreeMap::new() },
         false => CreateTopic::Never,
     };

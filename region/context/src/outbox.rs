@@ -85,8 +85,10 @@ pub enum Progress {
     Acks,
     GroupOffsets,
     FunctionState,
-    /// The records of a commit log.
+    /// The records of a commit log or a transaction log.
     Commits,
+    /// The progress of a transaction log, which says that all other progress has its records.
+    RedoCursor,
     /// A deletion of Kafka records, or the position up to which transactions are decided.
     Report,
 }
@@ -96,7 +98,8 @@ impl Progress {
     pub fn stored_in(topic: &base::TopicName) -> Option<Self> {
         match tenancy::FunctionTopic::of(topic) {
             Some(tenancy::FunctionTopic::State(_)) => Some(Self::FunctionState),
-            _ => topic.is_commit_log().then_some(Self::Commits),
+            _ if topic.is_group_coordinator() => Some(Self::GroupOffsets),
+            _ => topic.records_transactions().then_some(Self::Commits),
         }
     }
 }

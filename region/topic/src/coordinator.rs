@@ -1,5 +1,7 @@
 //! Runs a transaction coordinator in its system topic: loads its table, passes requests to it, and executes its effects.
 //!
+//! The topic is one of a region's coordinators, or the transaction log of a namespace. A standby's copy of that runs none.
+//!
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
 
 use crate::call::reply::{fail, reply};
@@ -18,8 +20,8 @@ use base::{Mono, Now};
 use context::broker_context::LOG_FULL;
 use context::outbox::TopicEvent;
 use std::time::Duration;
-use table::CorruptEntry;
-use txn::coordinator::{Call, Coordinator, Effect, Producers, Requester};
+use table::{CorruptEntry, Table};
+use txn::coordinator::{Call, Coordinator, Effect, OwnLog, Producers, Requester};
 
 /// Transactions in one reply to an admin request.
 const LISTED_MAX: u32 = 1_000;
@@ -65,8 +67,18 @@ impl Review {
 
 #[derive(Debug)]
 enum State {
-    Loading { id: u64, load: TableLoad, waiting: Vec<CoordinatorInput> },
-    Running { coordinator: Box<Coordinator>, producers: Producers, writer: TableWriter, review: Review },
+    Loading {
+        id: u64,
+        load: TableLoad,
+        waiting: Vec<CoordinatorInput>,
+    },
+    Running {
+        coordinator: Box<Coordinator>,
+        producers: Producers,
+        writer: TableWriter,
+        review: Review,
+        confirm_at: Option<Mono>,
+    },
     Corrupt(String),
 }
 
@@ -79,11 +91,19 @@ impl CoordinatorHost {
         self.0.is_some()
     }
 
-    pub fn stats(&self, now: Now) -> Option<CoordinatorStats> {
+    pub(crate) fn running(&self) -> Option<&Coordinator> {
         match self.0.as_deref()? {
-            State::Running { coordinator, .. } => Some(coordinator.stats(now)),
+            State::Running { coordinator, .. } => Some(coordinator),
             State::Loading { .. } | State::Corrupt(_) => None,
         }
+    }
+
+    pub(crate) fn is_writing(&self) -> bool {
+        matches!(self.0.as_deref(), Some(State::Running { writer, .. }) if writer.is_writing())
+    }
+
+    pub fn stats(&self, now: Now) -> Option<CoordinatorStats> {
+        Some(self.running()?.stats(now))
     }
 
     /// Aborts the Kafka transactions of a namespace whose producers have left. They would hold back its replication.
@@ -99,7 +119,7 @@ impl CoordinatorHost {
             producers.load(namespace, coordinator);
             producers.mark_deleted(namespace, revision);
             if env.core.directory.namespace(namespace).is_none() {
-                coordinator.abort_orphans(namespace, |other| env.core.directory.namespace(other).is_some());
+                coordinator.abort_orphans(namespace, |other| env.core.directory.namespace(other).is_some(), env.now);
             }
             if env.core.is_suspended(namespace.tenant()) {
                 review.namespaces.push(namespace.clone());
@@ -123,7 +143,9 @@ impl CoordinatorHost {
                 waiting: Vec::new(),
             })
         };
-        self.0 = api::txn::coordinator_of(path.log.name()).map(loading);
+        let is_own_log = path.log.name().is_txn_log() && !path.log.is_copy_standby();
+        let id = if is_own_log { Some(api::txn_log::COORDINATOR) } else { api::txn::coordinator_of(path.log.name()) };
+        self.0 = id.map(loading);
     }
 
     pub(crate) fn handle(&mut self, input: CoordinatorInput, env: &mut TopicEnv<'_>) {
@@ -157,9 +179,15 @@ impl CoordinatorHost {
 
     /// Exchanges entries with the log, and executes the coordinator's effects.
     pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer, producers, .. }) = self.0.as_deref_mut() else { return };
+        let Some(State::Running { coordinator, writer, producers, confirm_at, .. }) = self.0.as_deref_mut() else {
+            return;
+        };
         producers.remove_deleted(coordinator);
-        writer.confirm(coordinator.table_mut(), &mut path.log, env);
+        if path.log.copy_role().is_some() {
+            *confirm_at = writer.confirm_replicated(coordinator.table_mut(), path, env);
+        } else {
+            writer.confirm(coordinator.table_mut(), &mut path.log, env);
+        }
         coordinator.handle_durable(env.now, |namespace| env.core.records_commits(namespace));
         writer.append(coordinator.table_mut(), path, env);
         for effect in coordinator.take_effects() {
@@ -183,8 +211,8 @@ impl CoordinatorHost {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.0.as_deref()? {
             State::Loading { load, .. } => load.next_deadline(),
-            State::Running { coordinator, review, .. } => {
-                base::earliest(coordinator.next_deadline(), review.next_deadline())
+            State::Running { coordinator, review, confirm_at, .. } => {
+                [coordinator.next_deadline(), review.next_deadline(), *confirm_at].into_iter().flatten().min()
             }
             State::Corrupt(_) => None,
         }
@@ -194,14 +222,7 @@ impl CoordinatorHost {
         match self.0.as_deref_mut() {
             Some(State::Loading { id, load, .. }) => {
                 let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
-                let opened = table.and_then(|table| {
-                    let mut coordinator = Box::new(Coordinator::open(*id, env.core.options.region, table, env.now)?);
-                    let mut producers = Producers::open(&mut coordinator, env.core.accounts.clone())?;
-                    producers
-                        .check_namespaces(env.core.known_revision(), |namespace| env.core.deleted_up_to(namespace));
-                    let review = Review::new(&producers, env);
-                    Ok(State::Running { coordinator, producers, writer: TableWriter::default(), review })
-                });
+                let opened = table.and_then(|table| start(*id, table, path.log.name(), env));
                 let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));
                 self.finish_loading(state, env);
             }
@@ -229,6 +250,25 @@ impl CoordinatorHost {
             Some(State::Corrupt(_)) | None => (),
         }
     }
+}
+
+fn start(id: u64, table: Table, topic: &base::TopicName, env: &TopicEnv<'_>) -> Result<State, CorruptEntry> {
+    let core = env.core;
+    let mut coordinator = Box::new(if topic.is_txn_log() {
+        let namespace = topic.namespace().clone();
+        let copies = core.log_copies(&namespace).unwrap_or_default();
+        Coordinator::open_log(OwnLog { namespace, copies }, core.options.region, table, env.now)?
+    } else {
+        Coordinator::open(id, core.options.region, table, env.now)?
+    });
+    let mut producers = Producers::open(&mut coordinator, core.accounts.clone())?;
+    coordinator.take_over(env.now);
+    // A transaction log is deleted with its namespace.
+    if !topic.is_txn_log() {
+        producers.check_namespaces(core.known_revision(), |namespace| core.deleted_up_to(namespace));
+    }
+    let review = Review::new(&producers, env);
+    Ok(State::Running { coordinator, producers, writer: TableWriter::default(), review, confirm_at: None })
 }
 
 fn corrupt(id: u64, error: CorruptEntry, env: &mut TopicEnv<'_>) -> State {
@@ -260,7 +300,10 @@ fn handle_call(
             Err((ErrorCode::NotAllowed, api::txn::NEEDS_UPGRADE.to_owned()))
         }
         Action::Begin { timeout_ms } => return coordinator.begin(call, timeout_ms, env.now),
-        Action::Add(members) => return coordinator.add(&call, txn, members, env.now),
+        Action::Add(members) => {
+            let tenure_of = |namespace: &base::NamespaceName| Some(env.core.log_copies(namespace)?.tenure);
+            return coordinator.add(&call, txn, &members, &tenure_of, env.now);
+        }
         Action::End(outcome) => return coordinator.end(&call, txn, outcome, env.now),
     };
     respond(call.requester, txn, result, env.out);

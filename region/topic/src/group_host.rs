@@ -1,6 +1,8 @@
 //! Runs a namespace's coordinator of consumer groups in its system topic: loads its table, and passes requests and responses.
 //!
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
+//!
+//! An exact copy in a standby only describes groups. It stores nothing, and loads the table again when the log has grown.
 
 mod regions;
 
@@ -19,7 +21,8 @@ use api::group_admin::HoldMessage;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 use api::txn::{Access, Outcome};
-use base::{Mono, NamespaceName, RegionId, SubscriptionName, TopicName, TxnId, earliest};
+use api::txn_log::{Committed, Encoded};
+use base::{Mono, NamespaceName, Position, RegionId, SubscriptionName, TopicName, TxnId, earliest};
 use context::BrokerContext;
 use context::outbox::TopicEvent;
 use groups::{Catalog, Coordinator, GroupReplication, Incarnation, RegionRole, TxnOffsets};
@@ -31,8 +34,17 @@ const LOADING_WAITERS_MAX: usize = 256;
 
 #[derive(Debug)]
 enum State {
-    Loading { load: GroupsLoad, waiting: Vec<GroupCall> },
-    Running { coordinator: Box<Coordinator>, txns: TxnOffsets, writer: TableWriter, replication: GroupReplication },
+    Loading {
+        load: GroupsLoad,
+        waiting: Vec<GroupCall>,
+    },
+    Running {
+        coordinator: Box<Coordinator>,
+        txns: TxnOffsets,
+        writer: TableWriter,
+        replication: GroupReplication,
+        loaded: Position,
+    },
     Corrupt,
 }
 
@@ -56,6 +68,10 @@ impl GroupHost {
             // librdkafka retries unstable offsets without a limit, but soon reports an unavailable coordinator to the application.
             let is_stable = matches!(call.request.isolation, Isolation::Stable);
             return call.fail(if is_stable { GroupError::UnstableOffsets } else { GroupError::Unavailable }, env.out);
+        }
+        let end = log.chain().last_confirmed();
+        if log.is_copy_standby() && matches!(self.0.as_deref(), Some(State::Running { loaded, .. }) if *loaded < end) {
+            self.0 = Some(Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() }));
         }
         match self.0.as_deref_mut() {
             Some(State::Running { coordinator, txns, .. }) => {
@@ -126,6 +142,40 @@ impl GroupHost {
         }
     }
 
+    pub(crate) fn is_writing(&self) -> bool {
+        matches!(self.0.as_deref(), Some(State::Running { writer, .. }) if writer.is_writing())
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        matches!(self.0.as_deref(), Some(State::Loading { .. } | State::Corrupt))
+    }
+
+    /// Whether every outcome so far is applied and durable.
+    pub(crate) fn has_ended_txns(&self) -> bool {
+        !self.is_loading() && !matches!(self.0.as_deref(), Some(State::Running { txns, .. }) if txns.is_ending())
+    }
+
+    pub(crate) fn pending_txns(&self) -> Vec<TxnId> {
+        let Some(State::Running { coordinator, .. }) = self.0.as_deref() else { return Vec::new() };
+        TxnOffsets::transactions(coordinator)
+    }
+
+    /// A transaction's offsets, for its redo record. `None` while the table loads.
+    pub(crate) fn pending_offsets(&self, txn: TxnId) -> Option<Vec<(Encoded, Encoded)>> {
+        match self.0.as_deref() {
+            Some(State::Running { coordinator, .. }) => Some(TxnOffsets::rows_of(txn, coordinator)),
+            Some(State::Loading { .. } | State::Corrupt) => None,
+            None => Some(Vec::new()),
+        }
+    }
+
+    /// Makes the offsets of a redo record pending.
+    pub(crate) fn restore_offsets(&mut self, committed: &Committed) {
+        if let Some(State::Running { coordinator, txns, .. }) = self.0.as_deref_mut() {
+            txns.restore(committed.txn, &committed.part.offsets, coordinator);
+        }
+    }
+
     /// A transaction's offsets, for the commit log. `None` while the table loads.
     pub(crate) fn describe_txn(&self, txn: TxnId, env: &TopicEnv<'_>) -> Option<Vec<Vec<u8>>> {
         let State::Running { coordinator, replication, .. } = self.0.as_deref()? else { return None };
@@ -157,8 +207,11 @@ impl GroupHost {
         }
     }
 
-    /// What a switchover waits for; `None` in other topics. Members count as a producer until this node has seen it begin.
+    /// What a switchover waits for; `None` in other topics, and if the log is copied. Members count as a producer until this node has seen it begin.
     pub(crate) fn drain_status(&self, log: &TopicLog, env: &TopicEnv<'_>) -> Option<TopicDrain> {
+        if log.copy_role().is_some() {
+            return None;
+        }
         let target = regions::switchover_target(log.name().namespace(), env.core);
         let (has_members, is_behind, missing_in) = match self.0.as_deref()? {
             State::Running { coordinator, replication, .. } => (
@@ -177,13 +230,23 @@ impl GroupHost {
         })
     }
 
-    /// Exchanges entries with the log, and sends the responses.
-    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, txns, writer, replication }) = self.0.as_deref_mut() else { return };
-        writer.confirm(coordinator.table_mut(), &mut path.log, env);
+    /// Confirms the entries that have become durable. [`Self::settle`] follows.
+    pub(crate) fn confirm(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        let Some(State::Running { coordinator, txns, writer, .. }) = self.0.as_deref_mut() else { return };
+        writer.confirm(coordinator.table_mut(), log, env);
         // Only now may the topic tell the transaction's coordinator that it has ended.
-        txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
+        txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| log.participant().end(txn, outcome));
+    }
+
+    /// Appends the new entries, and sends the responses.
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, writer, replication, .. }) = self.0.as_deref_mut() else { return };
         regions::exchange(replication, coordinator, path.log.name(), None, env);
+        while path.log.is_copy_standby()
+            && let Some(discarded) = coordinator.table_mut().take_entry()
+        {
+            coordinator.table_mut().confirm(discarded.version);
+        }
         writer.append(coordinator.table_mut(), path, env);
         coordinator.charge_memory();
         for (to, outcome) in coordinator.take_responses() {
@@ -242,6 +305,7 @@ impl GroupHost {
                     txns: TxnOffsets::open(&coordinator),
                     coordinator: Box::new(coordinator),
                     writer: TableWriter::default(),
+                    loaded: path.log.chain().last_confirmed(),
                 }
             }
             Err(error) => {

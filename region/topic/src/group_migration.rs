@@ -71,7 +71,7 @@ impl GroupsLoad {
         };
         let Some(table) = table else { return Ok(None) };
         let old = legacy_topic(log.name().namespace()).filter(|old| env.core.directory.has_topic(old));
-        if old.is_none() || self.is_imported || table.get(OPENED_KEY).is_some() {
+        if old.is_none() || log.is_copy_standby() || self.is_imported || table.get(OPENED_KEY).is_some() {
             return Ok(Some(table)); // I1
         }
         send(old, Migration::Request, env);

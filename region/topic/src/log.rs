@@ -164,8 +164,8 @@ impl TopicLog {
             name,
             rng,
         };
-        group_hold::begin_if_needed(&mut log, env);
         log.take_copy_role(env);
+        group_hold::begin_if_needed(&mut log, env);
         log
     }
 
@@ -299,6 +299,21 @@ impl TopicLog {
         self.txns.or_default()
     }
 
+    /// See [`Participant::prepare`].
+    pub(crate) fn prepare_txn(&mut self, txn: base::TxnId) {
+        self.txns.or_default().prepare(txn, &self.ledger);
+    }
+
+    /// See [`Participant::redo`].
+    pub(crate) fn redo(&mut self, committed: &api::txn_log::Committed, now: Now) -> bool {
+        self.txns.or_default().redo(committed, &self.ledger, now)
+    }
+
+    /// See [`Participant::finish_redo`].
+    pub(crate) fn finish_redo(&mut self) {
+        self.txns.or_default().finish_redo(&self.ledger);
+    }
+
     /// Writes the participant's queued records.
     pub(crate) fn write_txn_records(&mut self, now: Now) {
         let next_ctx = || self.requests.context(SubId::TOPIC);
@@ -428,7 +443,9 @@ impl TopicLog {
         if std::mem::take(&mut self.is_offload_stale) {
             let rule = env.core.options.offload.as_ref().and_then(|_| self.offload_rule(env.core));
             // The last snapshot of a table is never acknowledged, and keeps its whole ledger.
-            let is_state = tenancy::ServiceTopic::is_internal(&self.name) || self.name.is_group_coordinator();
+            let is_state = tenancy::ServiceTopic::is_internal(&self.name)
+                || self.name.is_group_coordinator()
+                || self.name.is_txn_log();
             let is_full = env.core.usage.full_tenants.contains(self.name.tenant());
             self.ledger.context_mut().set_small_ledgers(is_state && is_full);
             self.ledger.context_mut().set_rolls_early(is_state || (rule.is_some() && env.core.offloads_early));

@@ -23,6 +23,7 @@ mod open;
 mod policies;
 mod settle;
 mod store_outage;
+mod txn_log;
 mod unreadable;
 
 use crate::accounting::account::Account;

@@ -5,8 +5,10 @@ pub mod links;
 pub mod replicated;
 pub mod sync_frames;
 
+use crate::log::TopicLog;
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
+use base::{Mono, RegionName};
 
 /// Progress that a region has not received for this long is an obstacle to a move.
 pub(crate) const STALL_TIME: std::time::Duration = std::time::Duration::from_secs(10);
@@ -26,4 +28,12 @@ pub struct Replication {
     pub links: Links,
     pub(crate) replicated: ReplicatedSubs,
     pub(crate) copies: copy::Copies,
+}
+
+impl Replication {
+    /// Whether a barrier may pass, as far as an exact copy needs more than the entries. See `Standbys::passes_barrier`.
+    pub fn passes_barrier(&self, region: &RegionName, progress_at: Option<Mono>, log: &TopicLog) -> bool {
+        let is_copied = log.is_copy_primary() && log.settings().replicates_with(region);
+        !is_copied || self.copies.0.standbys.passes_barrier(region, progress_at, log)
+    }
 }

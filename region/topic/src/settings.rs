@@ -202,7 +202,7 @@ impl TopicSettings {
 
     /// The error says why the topic is not offloaded.
     pub(crate) fn offload_rule(&self, name: &TopicName, core: &BrokerContext) -> Result<OffloadRule, String> {
-        if name.is_coordinator() {
+        if name.is_coordinator() || name.is_txn_log() {
             return Err("the log of a transaction coordinator stays on the disks".to_owned());
         }
         if name.is_group_coordinator() {

@@ -23,6 +23,11 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// In simulations, so that snapshots are frequent.
 const SIMULATED_SNAPSHOT_BYTES: u64 = 2_000;
 
+/// The table's entry in an entry of the log, if that has one.
+pub(crate) fn table_entry(entry: &Entry) -> Option<bytes::Bytes> {
+    entry::internal::decode(PRODUCER, &entry.data.body)
+}
+
 /// Replays a table.
 #[derive(Debug)]
 pub(crate) struct TableLoad {
@@ -60,7 +65,9 @@ impl TableLoad {
         if self.next_deadline().is_none_or(|due| due > env.now.mono) {
             return Ok(None);
         }
-        let Some((_, start)) = find_cursor(log) else {
+        // An exact copy gets the cursor from the primary.
+        let start = find_cursor(log).map(|(_, start)| start);
+        let Some(start) = start.or_else(|| log.is_copy_standby().then_some(Position::EARLIEST)) else {
             log.create_cursor(self.requester, env.now, CURSOR, Position::EARLIEST, BTreeMap::new());
             self.due = None;
             return Ok(None);
@@ -88,7 +95,7 @@ impl TableLoad {
     fn replay(&mut self, entries: &[Entry]) -> Result<(), CorruptEntry> {
         for entry in entries {
             self.replayed = entry.position;
-            if let Some(payload) = entry::internal::decode(PRODUCER, &entry.data.body) {
+            if let Some(payload) = table_entry(entry) {
                 self.entries += 1;
                 self.bytes += payload.len();
                 self.table.replay(&payload)?;
@@ -103,8 +110,22 @@ struct InFlight {
     /// The message index after the entry.
     end_index: u64,
     version: Version,
+    /// Set if it is durable and waits for the standbys: a position at or after it, and since when.
+    awaited: Option<(Position, Mono)>,
     /// It completes a snapshot that started after this position.
     frees: Option<Position>,
+}
+
+impl InFlight {
+    fn confirm(self, table: &mut Table, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        table.confirm(self.version);
+        if let Some(position) = self.frees.filter(|position| log.chain().contains(*position))
+            && let Some((cursor, _)) = find_cursor(log)
+        {
+            // If this fails, the next snapshot moves the cursor.
+            log.ack_up_to(env.now, cursor, position);
+        }
+    }
 }
 
 /// Appends a table's entries, and confirms them.
@@ -121,19 +142,45 @@ impl TableWriter {
     /// Confirms the entries that have become durable.
     pub(crate) fn confirm(&mut self, table: &mut Table, log: &mut TopicLog, env: &TopicEnv<'_>) {
         while let Some(done) = self.in_flight.pop_front_if(|first| first.end_index <= log.state().next_index) {
-            table.confirm(done.version);
-            if let Some(position) = done.frees.filter(|position| log.chain().contains(*position))
-                && let Some((cursor, _)) = find_cursor(log)
-            {
-                // If this fails, the next snapshot moves the cursor.
-                log.ack_up_to(env.now, cursor, position);
-            }
+            done.confirm(table, log, env);
         }
     }
 
-    /// Appends the new entries.
+    /// Like [`Self::confirm`], but entries also wait for the standbys as receipts do. Returns when to call it again at the latest.
+    pub(crate) fn confirm_replicated(
+        &mut self,
+        table: &mut Table,
+        path: &mut DataPath,
+        env: &mut TopicEnv<'_>,
+    ) -> Option<Mono> {
+        let log = &mut path.log;
+        let queue = &mut path.publishing.queue;
+        let first_new = self.in_flight.partition_point(|entry| entry.awaited.is_some());
+        for entry in self.in_flight.range_mut(first_new..).take_while(|entry| entry.end_index <= log.state().next_index)
+        {
+            entry.awaited = Some((log.last_position(), env.now.mono));
+            queue.record_stable(log.last_position(), env.now.mono);
+        }
+        loop {
+            let awaited @ (position, _) = self.in_flight.front()?.awaited?;
+            if !queue.may_confirm(position, log, env) {
+                return queue.report_blocked_commit(awaited, log, env);
+            }
+            self.in_flight.pop_front()?.confirm(table, log, env);
+        }
+    }
+
+    /// Whether an entry is on its way to the log.
+    pub(crate) fn is_writing(&self) -> bool {
+        !self.in_flight.is_empty()
+    }
+
+    /// Appends the new entries. During a switchover they wait, as if the owner had crashed.
     pub(crate) fn append(&mut self, table: &mut Table, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let DataPath { log, publishing, .. } = path;
+        if !log.may_change(env.core) {
+            return;
+        }
         while !self.has_failed
             && let Some(LogEntry { version, bytes, starts_snapshot, ends_snapshot }) = table.take_entry()
         {
@@ -143,7 +190,7 @@ impl TableWriter {
             match publishing.append_internal(entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes), log, env) {
                 Ok(end_index) => {
                     let frees = self.before_snapshot.filter(|_| ends_snapshot);
-                    self.in_flight.push_back(InFlight { end_index, version, frees });
+                    self.in_flight.push_back(InFlight { end_index, version, awaited: None, frees });
                 }
                 // The log has stopped, which ends the topic.
                 Err(_) => self.has_failed = true,

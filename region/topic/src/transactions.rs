@@ -15,6 +15,9 @@ pub(crate) mod commit_log;
 pub(crate) mod commits;
 mod last_message;
 pub(crate) mod late_copies;
+mod pass;
+pub(crate) mod recovery;
+pub(crate) mod redo;
 pub(crate) mod stats;
 pub(crate) mod undecided;
 
@@ -28,6 +31,7 @@ use crate::publishing::queue::PublishQueue;
 use api::client::ConsumerKey;
 use api::event::{ClientEvent, ErrorCode};
 use api::txn::{Outcome, Signal, TxnMessage};
+use api::txn_log::LogSignal;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, TxnId, earliest};
 use context::outbox::TopicEvent;
@@ -37,7 +41,7 @@ use std::collections::BTreeMap;
 use subscription::Subscription;
 use subscription::env::{Env, SubId};
 use tenancy::accounts::{Growth, MemoryKind};
-use txn::participant::{EndStep, Notice};
+use txn::participant::{EndStep, Notice, other_logs};
 
 /// The work of one step of [`txn::participant::Participant::continue_ending`] on entries.
 const HIDE_UNITS: u64 = 64;
@@ -65,6 +69,10 @@ struct State {
     /// Committed transactions whose coordinator waits for this topic's part.
     describable: Vec<TxnId>,
     commits: commits::Commits,
+    /// The same for a transaction log, each with the number of its preparation.
+    prepared: Vec<(TxnId, u64)>,
+    recovery: recovery::Recovery,
+    redo_records: redo::RedoRecords,
 }
 
 base::untouched!(State);
@@ -74,13 +82,12 @@ impl Transactions {
         let log = &mut path.log;
         let txn = message.txn;
         match message.signal {
-            // The records of a copy are the primary's.
-            Signal::Register(wanted) if log.is_copy_standby() => {
-                let refusal = Some(format!("topic {} has its primary in another region", log.name()));
-                send(txn, Signal::Registered { access: wanted.access, refusal }, log, env);
-            }
-            Signal::End(_) if log.is_copy_standby() => send(txn, Signal::Ended, log, env),
+            Signal::Log(signal) if *signal == LogSignal::Prepare => log.prepare_txn(txn),
             Signal::Register(wanted) => {
+                let other = message.log.filter(|namespace| namespace != log.name().namespace());
+                if let Some(other) = other.filter(|other| other_logs(log.ledger()).all(|known| known != *other)) {
+                    log.participant().add_other_log(&other);
+                }
                 let access = wanted.access;
                 let last = log.chain().last_confirmed();
                 let grows = log.txns().open().len() >= OPEN_MIN && log.txns().describe(txn).is_none();
@@ -111,6 +118,18 @@ impl Transactions {
 
     pub(crate) fn take_describable(&mut self) -> Vec<TxnId> {
         self.state.if_used().map(|state| std::mem::take(&mut state.describable)).unwrap_or_default()
+    }
+
+    pub(crate) fn take_prepared(&mut self) -> Vec<(TxnId, u64)> {
+        self.state.if_used().map(|state| std::mem::take(&mut state.prepared)).unwrap_or_default()
+    }
+
+    pub(crate) fn recovery(&mut self) -> &mut recovery::Recovery {
+        &mut self.state.or_default().recovery
+    }
+
+    pub(crate) fn redo_records(&mut self) -> &mut redo::RedoRecords {
+        &mut self.state.or_default().redo_records
     }
 
     /// Called whenever the log has no effects left.
@@ -163,7 +182,9 @@ impl Transactions {
 
     /// When the topic must settle again.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.state.as_used().and_then(|state| earliest(state.due, state.commits.next_deadline()))
+        let state = self.state.as_used()?;
+        let of_log = earliest(state.recovery.next_deadline(), state.redo_records.next_deadline());
+        earliest(earliest(state.due, state.commits.next_deadline()), of_log)
     }
 }
 
@@ -224,6 +245,7 @@ impl State {
                     }
                 }
                 Notice::Describable(txn) => self.describable.push(txn),
+                Notice::Prepared { txn, number } => self.prepared.push((txn, number)),
                 Notice::Acked { consumer: ConsumerKey { conn, consumer_id }, request_id } => {
                     env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) });
                 }
@@ -231,7 +253,11 @@ impl State {
         }
     }
 
-    fn confirm_commit(&mut self, txn: TxnId, log: &TopicLog, queue: &PublishQueue, env: &mut TopicEnv<'_>) {
+    fn confirm_commit(&mut self, txn: TxnId, log: &mut TopicLog, queue: &PublishQueue, env: &mut TopicEnv<'_>) {
+        // The transaction log has waited for the standbys before it told anyone.
+        if log.copy_role().is_some() {
+            return send(txn, Signal::Ended, log, env);
+        }
         let stable = log.last_stable_entry();
         let finished = log.txns().last_finished().filter(|_| queue.promises_no_loss());
         let position = finished.map_or(stable, |last| last.max(stable));
@@ -311,6 +337,9 @@ fn with_acks<R>(
     path.with_sub(id, env, act)
 }
 
-pub(crate) fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name().clone(), signal })));
+/// Sends a message to the transaction's coordinator.
+pub(crate) fn send(txn: TxnId, signal: Signal, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    let is_participant = log.txns().as_used().is_some();
+    let txn_log = if is_participant { log.participant().take_log(txn) } else { None };
+    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name().clone(), log: txn_log, signal })));
 }

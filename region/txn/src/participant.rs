@@ -19,9 +19,11 @@
 mod acks;
 mod copied;
 mod description;
+mod inherited;
 mod journal;
 mod open;
 mod positions;
+mod preparation;
 mod records;
 mod recovery;
 mod replicated;
@@ -32,6 +34,7 @@ pub use acks::{PendingAcks, Remaining, TxnAck, intersect};
 pub use copied::{hides_entries_up_to, is_txn_record, open_after};
 pub use journal::Notice;
 pub use positions::{PositionSet, Run};
+pub use preparation::{is_other_log_key, other_log_record, other_logs};
 pub use replicated::{Replicated, decided_up_to};
 
 use acks::Conflict;
@@ -39,11 +42,11 @@ use api::client::ConsumerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, OpenTxn, Outcome, Registration};
-use base::{Effects, Mono, Now, Position, TxnId, earliest};
+use base::{Effects, Mono, NamespaceName, Now, Position, TxnId, earliest};
 use journal::Journal;
 use managed::{Chain, CursorId, Entry, ManagedEffect, ManagedLedger};
 use open::{Open, RESOLVE_AFTER};
-use records::Record;
+use records::{CursorRef, Record};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Transactions that may be open on one topic.
@@ -90,6 +93,10 @@ pub struct Participant {
     open: BTreeMap<TxnId, Open>,
     by_producer: BTreeSet<(ProducerEpoch, TxnId)>,
     ending: BTreeMap<TxnId, Outcome>,
+    /// The transaction logs of the transactions that are open or await a reply.
+    logs: BTreeMap<TxnId, NamespaceName>,
+    /// The number of the last preparation since the topic was loaded.
+    preparations: u64,
     /// The first entry of each transaction whose outcome is not durable (I2).
     unstable: BTreeMap<Position, TxnId>,
     resolves: BTreeSet<(Mono, TxnId)>,
@@ -226,7 +233,9 @@ impl Participant {
         self.by_producer.extend(open.producer.map(|producer| (producer, txn)));
         let access = wanted.access;
         if open.registered[access as usize].is_none() {
-            let push = self.journal.push(vec![Record::Registered { txn, registration: wanted, after: last }.put()]);
+            let mut changes = vec![Record::Registered { txn, registration: wanted, after: last }.put()];
+            changes.extend(self.logs.get(&txn).map(|log| Record::Log { txn, log: log.clone() }.put()));
+            let push = self.journal.push(changes);
             open.register(access, last, push); // I3
             self.has_records = true;
         }
@@ -347,7 +356,7 @@ impl Participant {
     pub fn acknowledge(
         &mut self,
         txn: TxnId,
-        cursor: CursorId,
+        (cursor, name): (CursorId, &str),
         acks: Vec<TxnAck>,
         remaining: impl Fn(Position) -> Remaining,
         reply: Option<(ConsumerKey, u64)>,
@@ -374,6 +383,8 @@ impl Participant {
         while changed.peek().is_some() {
             let number = open.next_acks;
             let acks = changed.by_ref().take(SLICE).collect();
+            let cursor =
+                if self.logs.contains_key(&txn) { CursorRef::Name(name.to_owned()) } else { CursorRef::Id(cursor) };
             self.journal.push(vec![Record::Acks { txn, number, cursor, acks }.put()]);
             open.next_acks += 1;
         }

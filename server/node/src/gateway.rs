@@ -380,6 +380,8 @@ fn is_for_every_node(message: &RegionMessage) -> bool {
         RegionMessage::KafkaGroups { .. } | RegionMessage::UnknownKafka(_) => true,
         // The broker forwards it to the voter, or to the shard that awaits the response.
         RegionMessage::Failover { .. } => false,
+        // The broker forwards it to the owner of its topic.
+        RegionMessage::Transaction { .. } => false,
         // Only the gateway sends records.
         RegionMessage::UsersRequest { .. } | RegionMessage::AclsRequest { .. } => false,
     }

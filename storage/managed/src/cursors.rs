@@ -122,6 +122,10 @@ impl Cursors {
         self.set.owner_records(prefix)
     }
 
+    pub fn durable_named(&self, name: &str) -> Option<CursorId> {
+        self.set().durable_named(name)
+    }
+
     pub fn owner_record(&self, key: &[u8]) -> Option<&Bytes> {
         self.set.owner_record(key)
     }

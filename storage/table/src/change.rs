@@ -37,7 +37,18 @@ impl<'a> Change<'a> {
         }
     }
 
-    pub(crate) fn decode(input: &mut &'a [u8]) -> Result<Self, CorruptEntry> {
+    /// The changes of an entry, up to the first error.
+    pub fn all_of(mut entry: &'a [u8]) -> impl Iterator<Item = Result<Self, CorruptEntry>> {
+        std::iter::from_fn(move || {
+            let change = (!entry.is_empty()).then(|| Self::decode(&mut entry))?;
+            if change.is_err() {
+                entry = &[];
+            }
+            Some(change)
+        })
+    }
+
+    fn decode(input: &mut &'a [u8]) -> Result<Self, CorruptEntry> {
         match input.try_get_u8() {
             Ok(PUT) => Ok(Self::Put(take_field(input)?, take_field(input)?)),
             Ok(REMOVE) => Ok(Self::Remove(take_field(input)?)),

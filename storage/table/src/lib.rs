@@ -59,6 +59,8 @@ pub struct Table {
     row_bytes: u64,
     /// Entries that the owner has not taken; the last one takes further writes.
     unwritten: VecDeque<Vec<u8>>,
+    /// The last of them takes the next write whatever its size.
+    joins_next_write: bool,
     taken: Version,
     durable: Version,
     /// Bytes of writes since the last snapshot started.
@@ -78,6 +80,7 @@ impl Table {
             rows: BTreeMap::new(),
             row_bytes: 0,
             unwritten: VecDeque::new(),
+            joins_next_write: false,
             taken: Version(0),
             durable: Version(0),
             log_bytes: 0,
@@ -92,10 +95,10 @@ impl Table {
     ///
     /// # Errors
     /// The entry is not one that a table of this version wrote.
-    pub fn replay(&mut self, mut entry: &[u8]) -> Result<(), CorruptEntry> {
+    pub fn replay(&mut self, entry: &[u8]) -> Result<(), CorruptEntry> {
         self.log_bytes += entry.len() as u64;
-        while !entry.is_empty() {
-            self.apply(Change::decode(&mut entry)?);
+        for change in Change::all_of(entry) {
+            self.apply(change?);
         }
         Ok(())
     }
@@ -133,7 +136,8 @@ impl Table {
     ///
     /// An empty write also gets an entry. When that is durable, no other owner had taken the log over at the time of the call.
     pub fn write(&mut self, changes: &[Change<'_>]) -> Version {
-        let mut entry = self.unwritten.pop_back_if(|entry| entry.len() < ENTRY_BYTES).unwrap_or_default();
+        let is_joined = std::mem::take(&mut self.joins_next_write);
+        let mut entry = self.unwritten.pop_back_if(|entry| is_joined || entry.len() < ENTRY_BYTES).unwrap_or_default();
         let before = entry.len();
         for change in changes {
             change.encode(&mut entry);
@@ -143,6 +147,11 @@ impl Table {
         self.log_bytes += (entry.len() - before).max(64) as u64;
         self.unwritten.push_back(entry);
         Version(self.taken.0 + self.unwritten.len() as u64)
+    }
+
+    /// Makes the last write and the next one atomic. No entry may be taken between them.
+    pub fn join_next_write(&mut self) {
+        self.joins_next_write = true;
     }
 
     /// Records from now on which keys with this prefix change. The owner takes them regularly.

@@ -5,6 +5,7 @@ use crate::effective::EffectivePolicies;
 use crate::service::Kind;
 use base::TopicName;
 use serde::Deserialize;
+use std::num::NonZeroU64;
 
 /// The fields of a topic's record that differ when it is created again.
 #[derive(Default, Deserialize)]
@@ -12,18 +13,30 @@ use serde::Deserialize;
 struct Creation {
     created_ms: u64,
     incarnation: u64,
+    identity: Option<NonZeroU64>,
+}
+
+/// A topic's [`Directory::incarnation`], given those fields. An exact copy has `identity`, which is the primary's value.
+pub fn topic_identity(created_ms: u64, incarnation: u64, identity: Option<NonZeroU64>) -> u64 {
+    identity.map_or_else(|| (created_ms ^ incarnation).max(1), NonZeroU64::get)
 }
 
 pub(super) fn incarnation_of(record: &[u8]) -> u64 {
-    let Creation { created_ms, incarnation } = serde_json::from_slice(record).unwrap_or_default();
-    (created_ms ^ incarnation).max(1)
+    let Creation { created_ms, incarnation, identity } = serde_json::from_slice(record).unwrap_or_default();
+    topic_identity(created_ms, incarnation, identity)
 }
 
 impl NamespaceTopics {
-    /// Without the group coordinator's topic, the commit log, the catalog and code of functions and the state of services, which belong to the
+    /// Without the group coordinator's topic, the logs of transactions, the catalog and code of functions and the state of services, which belong to the
     /// namespace itself.
     pub(super) fn count(&self) -> usize {
-        let own = [TopicName::GROUP_COORDINATOR, TopicName::COMMIT_LOG, functions::CATALOG, functions::CODE];
+        let own = [
+            TopicName::GROUP_COORDINATOR,
+            TopicName::COMMIT_LOG,
+            TopicName::TXN_LOG,
+            functions::CATALOG,
+            functions::CODE,
+        ];
         let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic)).chain([crate::service::MQTT_PEERS_TOPIC]);
         let own = own.filter(|name| self.persistent.contains_key(*name));
         self.persistent.len() + self.non_persistent.len() - own.count() - self.shard_indexes().count()
@@ -37,14 +50,18 @@ impl Directory {
     }
 }
 
-/// No policy for messages applies to the commit log, or to the group coordinator's log, which holds a table of this region.
-pub(super) fn with_log_rules(topic: &TopicName, mut policies: EffectivePolicies) -> EffectivePolicies {
-    if topic.is_group_coordinator() {
-        policies.replication_clusters.clear();
-    } else if !topic.is_commit_log() {
+/// No policy for messages applies to the logs of transactions and groups. The coordinators' tables belong to one region, unless the
+/// standbys are exact copies. A commit waits for those like a receipt.
+pub(super) fn with_log_rules(topic: &TopicName, mut policies: EffectivePolicies, is_copied: bool) -> EffectivePolicies {
+    if !topic.is_group_coordinator() && !topic.records_transactions() {
         return policies;
     }
-    policies.geo_durability = crate::geo_durability::GeoDurability::Async;
+    if !is_copied && !topic.is_commit_log() {
+        policies.replication_clusters.clear();
+    }
+    if !is_copied || !topic.is_txn_log() {
+        policies.geo_durability = crate::geo_durability::GeoDurability::Async;
+    }
     policies.deduplication_enabled = false;
     policies.inactive_topics.delete_while_inactive = false;
     (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();

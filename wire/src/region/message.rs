@@ -18,6 +18,7 @@ mod key {
     pub(super) const QUOTA_USAGE: &str = "quota-use";
     /// The value names a tenant for its users, or a namespace for its ACLs.
     pub(super) const RECORDS_REQUEST: &str = "users-request";
+    pub(super) const TRANSACTION: &str = "transaction";
     pub(super) const KAFKA_PREFIX: &str = "kafka/";
     pub(super) const KAFKA_NODES: &str = "kafka/nodes";
     pub(super) const KAFKA_NO_PORT: &str = "kafka/no-port";
@@ -40,6 +41,8 @@ pub enum RegionMessage {
     UsersRequest { tenant: TenantName },
     /// Requests all ACLs of a namespace.
     AclsRequest { namespace: NamespaceName },
+    /// Between a transaction log and a coordinator or topic in another region.
+    Transaction { message: Bytes },
     /// The Kafka addresses and the bundles of the region's nodes.
     KafkaNodes { announcement: Bytes },
     /// The response to `KafkaNodes` of a region without a Kafka port, so that a switchover need not wait for its groups.
@@ -70,6 +73,7 @@ impl RegionMessage {
             }
             Self::UsersRequest { tenant } => record(key::RECORDS_REQUEST, tenant.to_string().into()),
             Self::AclsRequest { namespace } => record(key::RECORDS_REQUEST, namespace.to_string().into()),
+            Self::Transaction { message } => record(key::TRANSACTION, message.clone()),
             Self::KafkaNodes { announcement } => record(key::KAFKA_NODES, announcement.clone()),
             Self::NoKafkaPort => RawRecord { key: key::KAFKA_NO_PORT.to_owned(), version: 0, value: None },
             Self::KafkaGroups { namespace, frame } => {
@@ -88,6 +92,7 @@ impl RegionMessage {
             key::LISTENERS => Some(Self::Listeners { announcement: value }),
             key::QUOTA_USAGE => Some(Self::QuotaUsage { node: NodeId(record.version), report: value }),
             key::RECORDS_REQUEST => Self::records_request(&value),
+            key::TRANSACTION => Some(Self::Transaction { message: value }),
             key::KAFKA_NODES => Some(Self::KafkaNodes { announcement: value }),
             key::KAFKA_NO_PORT => Some(Self::NoKafkaPort),
             other => {

@@ -84,7 +84,10 @@ fn local_ids(scope: &Scope, coordinator: u64, topic: String) -> Task<Option<Vec<
 /// Clients ask every node.
 pub(crate) fn list(scope: &Scope, request: ListTransactionsRequest) -> Task<ListTransactionsResponse> {
     let parts = (0..).map_while(|number| Some(local_ids(scope, number, coordinator_topic(number)?.to_string())));
-    Task::all(parts).map(move |parts| {
+    // A transaction log is on the node of the groups' coordinator.
+    let groups = api::group::coordinator_topic(&scope.namespace);
+    let of_log = groups.map(|topic| local_ids(scope, api::txn_log::COORDINATOR, topic.to_string()));
+    Task::all(parts.chain(of_log)).map(move |parts| {
         let response = ListTransactionsResponse::default();
         if parts.iter().any(Option::is_none) {
             return response.with_error_code(Code::CoordinatorLoadInProgress.code());

@@ -28,7 +28,7 @@ fn query_all(
 }
 
 fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: TopicDrain) {
-    sum.topics += u64::from(!topic.is_group_coordinator() && !topic.is_commit_log());
+    sum.topics += u64::from(!topic.is_group_coordinator() && !topic.records_transactions());
     sum.producers += one.producers;
     sum.publishing += one.publishing;
     sum.unacked += one.unacked;

@@ -30,7 +30,7 @@ pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
         is_partitioned.then(|| creation.partitions().unwrap_or(1).clamp(1, directory.defaults().partitions_max()));
     let kind = before.or(fresh).filter(|_| topic.partition().is_none()).map_or(Kind::Plain, Kind::Partitioned);
     let is_reserved = topic.is_group_coordinator()
-        || topic.is_commit_log()
+        || topic.records_transactions()
         || tenancy::FunctionTopic::of(topic).is_some()
         || tenancy::ServiceTopic::of(topic).is_some();
     (creation.allow_auto_topic_creation && !is_reserved).then_some(kind)

@@ -156,7 +156,7 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
     if topic.is_group_coordinator() && is_for_messages(&op) && !matches!(op, TopicOp::Delete { .. }) {
         return reply::fail(router.out, id, FailureKind::NotAllowed, api::group::reserved_for_coordinator(topic));
     }
-    if topic.is_commit_log()
+    if topic.records_transactions()
         && matches!(
             op,
             TopicOp::Create { .. } | TopicOp::CreateSubscription { .. } | TopicOp::Terminate | TopicOp::Compact

@@ -20,11 +20,13 @@ use wire::region::{RegionFrame, RegionMessage};
 impl Broker {
     pub(super) fn handle_primary_change(&mut self, now: Now, namespace: &NamespaceName) {
         let RouterUsers { router, primaries, .. } = &mut self.split(now);
-        // The topics of services are replicated only with a primary region, and temporary ones expire in a standby.
+        // The topics of services and coordinators are replicated only with a primary region, and temporary ones expire in a standby.
         router.with_topics(
             |name| {
                 name.namespace() == namespace
-                    && (tenancy::ServiceTopic::of(name).is_some() || tenancy::is_temporary_topic(name))
+                    && (tenancy::ServiceTopic::of(name).is_some()
+                        || tenancy::is_temporary_topic(name)
+                        || name.is_system())
             },
             |topic, env| topic.handle_policies_changed(env),
         );
@@ -140,6 +142,10 @@ impl Broker {
             RegionMessage::NoKafkaPort => kafka::record_no_port(from, &mut self.core),
             RegionMessage::KafkaGroups { namespace, frame } => {
                 kafka::pass_to_coordinator(&from, &namespace, frame, &mut self.router(now));
+            }
+            RegionMessage::Transaction { message } => {
+                let RouterUsers { router, txn_routing, .. } = &mut self.split(now);
+                txn_routing.receive_from_region(&message, router);
             }
             RegionMessage::UnknownKafka(_) => (),
         }

@@ -39,6 +39,8 @@ pub(crate) enum Stage {
     Messages,
     FunctionState,
     Commits,
-    /// Progress that is not stored in a topic.
+    /// All other progress.
     Rest,
+    /// Only where standbys are exact copies. It waits for the topics' progress too.
+    RedoCursor,
 }

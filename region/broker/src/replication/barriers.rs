@@ -49,6 +49,7 @@ impl Stage {
             Progress::Commits => Self::Commits,
             Progress::FunctionState => Self::FunctionState,
             Progress::Acks | Progress::GroupOffsets | Progress::Report => Self::Rest,
+            Progress::RedoCursor => Self::RedoCursor,
         }
     }
 }
@@ -178,12 +179,18 @@ impl Barriers {
     }
 
     /// Begins a round for a standby of an automatic failover, or keeps the running one from expiring.
-    pub(crate) fn request_catch_up(&mut self, namespace: &NamespaceName, region: &RegionName, now: Mono) {
+    pub(crate) fn request_catch_up(
+        &mut self,
+        namespace: &NamespaceName,
+        region: &RegionName,
+        now: Mono,
+        core: &BrokerContext,
+    ) {
+        let before = if core.log_copies(namespace).is_some() { Stage::RedoCursor } else { Stage::Rest };
         let tenant = namespace.tenant().clone();
         let namespace = Some(namespace.clone());
         let region = region.clone();
-        let queue =
-            self.queues.entry(Scope { tenant, namespace, before: Stage::Rest, region, is_catch_up: true }).or_default();
+        let queue = self.queues.entry(Scope { tenant, namespace, before, region, is_catch_up: true }).or_default();
         queue.is_requested = queue.running.is_none();
         queue.expires_at = now + UNREQUESTED_MAX;
         self.due = earliest(self.due, Some(queue.deadline().max(now)));

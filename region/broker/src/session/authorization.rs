@@ -127,7 +127,7 @@ impl SessionEnv<'_> {
         if name.is_group_coordinator() && operation != Operation::Lookup {
             return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
         }
-        if name.is_commit_log() && operation != Operation::Lookup {
+        if name.records_transactions() && operation != Operation::Lookup {
             return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
         }
         if !name.is_coordinator() {
@@ -159,7 +159,7 @@ impl SessionEnv<'_> {
         if name.is_group_coordinator() {
             return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
         }
-        if name.is_commit_log() {
+        if name.records_transactions() {
             return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
         }
         self.set_class(conn, &name);

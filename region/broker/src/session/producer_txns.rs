@@ -8,9 +8,10 @@ use api::producer_txn::{
     Addition, ProducerCall, ProducerOp, ProducerOutcome, ProducerReply, ProducerTxnRequest, ProducerTxnResponse,
     ReplyTo, TRANSACTIONAL_ID_BYTES_MAX,
 };
-use api::txn::{Signal, TxnMessage, coordinator_for, coordinator_topic};
+use api::txn::{TxnMessage, coordinator_for};
+use api::txn_log;
 use auth::Action;
-use base::{SubscriptionName, TopicName, TxnId};
+use base::{SubscriptionName, TopicName};
 use context::outbox::TopicEvent;
 use context::primary::Routing;
 use std::collections::BTreeMap;
@@ -39,13 +40,17 @@ fn pass_on(
 ) -> Result<Option<ProducerReply>, BrokerError> {
     let ProducerTxnRequest { request_id, namespace, transactional_id, op } = request;
     let invalid = || (ErrorCode::Invalid, format!("a transactional id has 1 to {TRANSACTIONAL_ID_BYTES_MAX} bytes"));
+    let has_log = env.router.core.log_copies(&namespace).is_some();
     let coordinator = match op {
+        ProducerOp::List { coordinator } if !has_ids(coordinator, &namespace, env.router.core) => {
+            return Ok(Some(ProducerReply::Ids(Vec::new())));
+        }
         ProducerOp::List { coordinator } => coordinator,
         _ if !(1..=TRANSACTIONAL_ID_BYTES_MAX).contains(&transactional_id.len()) => return Err(invalid()),
+        _ if has_log => txn_log::COORDINATOR,
         _ => coordinator_for(&namespace, &transactional_id),
     };
-    let (groups, topic) =
-        api::group::coordinator_topic(&namespace).zip(coordinator_topic(coordinator)).ok_or_else(invalid)?;
+    let groups = api::group::coordinator_topic(&namespace).ok_or_else(invalid)?;
     let is_privileged = authorize(conn, &groups, &transactional_id, &op, env)?;
     check_available(&groups, &op, env)?;
     let is_forwarded = matches!(op, ProducerOp::Add { is_implicit: true, .. });
@@ -67,18 +72,26 @@ fn pass_on(
         ProducerOp::List { coordinator } => ProducerOp::List { coordinator },
     };
     let reply_to = ReplyTo { node: env.router.core.options.node, conn: conn.0, request_id };
-    let revision = Some(env.router.core.revision());
+    // Revisions differ between regions, and a transaction log needs none.
+    let revision = (!has_log).then(|| env.router.core.revision());
     let call =
         ProducerCall { reply_to, namespace, revision, transactional_id, role: env.txn_role(conn), is_privileged, op };
-    let txn = TxnId { coordinator, sequence: 0 };
-    let signal = Signal::Request(Box::new(call));
-    let message = Box::new(TxnMessage { txn, topic: topic.clone(), signal });
+    let message = Box::new(TxnMessage::request(coordinator, groups.namespace(), call).ok_or_else(invalid)?);
+    let topic = message.topic.clone();
     if is_forwarded {
         env.router.out.notify(TopicEvent::Txn(message));
     } else {
         env.router.call(&topic, CreateTopic::IfAbsent { properties: BTreeMap::new() }, TopicCall::Txn(message));
     }
     Ok(None)
+}
+
+/// Whether a coordinator of this region has the transactional ids of a namespace.
+fn has_ids(coordinator: u64, namespace: &base::NamespaceName, core: &context::BrokerContext) -> bool {
+    match core.log_copies(namespace) {
+        Some(_) => coordinator == txn_log::COORDINATOR && core.is_primary_of(namespace),
+        None => coordinator != txn_log::COORDINATOR,
+    }
 }
 
 /// Returns whether the caller may use ids that other roles have used first. For a listing, that must hold for all ids.
@@ -124,8 +137,12 @@ fn check_available(groups: &TopicName, op: &ProducerOp<Addition>, env: &SessionE
     if !core.is_format_9_enabled() {
         return Err((ErrorCode::CoordinatorNotFound, api::txn::NEEDS_UPGRADE.to_owned()));
     }
-    // A transaction can always end in the region in which it began.
+    // Without a transaction log, a transaction can always end in the region in which it began.
     match (op, core.producer_routing(namespace)) {
+        (ProducerOp::List { .. }, _) if core.log_copies(namespace).is_some() => Ok(()),
+        (_, routing) if routing != Routing::Local && core.log_copies(namespace).is_some() => {
+            Err((ErrorCode::CoordinatorNotFound, routing.reason(namespace, true)))
+        }
         (
             ProducerOp::Init { .. } | ProducerOp::Add { .. },
             routing @ (Routing::Remote(_) | Routing::Switchover(..) | Routing::Emptied),

@@ -102,8 +102,12 @@ fn check_member(
 ) -> Result<Member, BrokerError> {
     let Some(subscription) = subscription else {
         let topic = env.authorize_topic(conn, topic, Operation::Produce)?;
-        // The client's producer has been redirected, but its coordinators stay in the region of its service URL.
-        if let Routing::Remote(primary) = env.router.core.producer_routing(topic.namespace()) {
+        // The client's producer has been redirected, but its coordinators stay in the region of its service URL. They reach
+        // another region only through a transaction log.
+        let core = &env.router.core;
+        if let Routing::Remote(primary) = core.producer_routing(topic.namespace())
+            && core.log_copies(topic.namespace()).is_none()
+        {
             let text = format!(
                 "topic {topic} is served in its primary region {primary}, and a transaction stays in one region: use the \
                  service URL of {primary}"

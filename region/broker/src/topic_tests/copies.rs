@@ -1,5 +1,7 @@
 //! Tests of protected namespaces whose standbys are exact copies of the primary's logs.
 
+mod transactions;
+
 use super::mirror::run;
 use super::primary::{self, change_primary, namespace};
 use super::replicated::{EAST, Regions, WEST, region};

@@ -23,7 +23,9 @@ use crate::{Catalog, Outcome, Requester, rows};
 use api::group::{GroupError, GroupOp, GroupReply, Partition};
 use api::io::ConnId;
 use api::txn::Outcome as Decision;
+use api::txn_log::Encoded;
 use base::{Now, TxnId};
+use bytes::Buf;
 use std::collections::BTreeMap;
 use table::{Change, Table, Version};
 
@@ -128,17 +130,57 @@ impl TxnOffsets {
             return Err(GroupError::Unavailable);
         }
         for (offset_key, value) in new {
-            let key = [&prefix[..], &offset_key].concat();
-            let pending = pending.entry(offset_key).or_default();
-            pending.committed_ms = OffsetRow::committed_ms(&value).unwrap_or(0);
-            match stored.table.get(&key) {
-                Some(old) => self.bytes -= row_bytes(&key, old),
-                None => pending.transactions += 1,
-            }
-            self.bytes += row_bytes(&key, &value);
-            stored.table.write(&[Change::Put(&key, &value)]);
+            self.put(txn, (offset_key, &value), stored.table, pending);
         }
         Ok(GroupReply::Each(outcomes))
+    }
+
+    /// The transactions that have pending offsets.
+    pub fn transactions(coordinator: &Coordinator) -> Vec<TxnId> {
+        let id_of = |(mut key, _): (&[u8], &[u8])| {
+            key.advance(PENDING.len());
+            Some(TxnId { coordinator: key.try_get_u64().ok()?, sequence: key.try_get_u64().ok()? })
+        };
+        let mut all: Vec<TxnId> = coordinator.table.rows(PENDING).filter_map(id_of).collect();
+        all.dedup();
+        all
+    }
+
+    /// The key and value of each of a transaction's offsets.
+    pub fn rows_of(txn: TxnId, coordinator: &Coordinator) -> Vec<(Encoded, Encoded)> {
+        map_rows(&coordinator.table, txn, |key, value| Some((Encoded(key.to_vec()), Encoded(value.to_vec()))))
+    }
+
+    /// Makes such rows pending again, after a failover.
+    pub fn restore(&mut self, txn: TxnId, rows: &[(Encoded, Encoded)], coordinator: &mut Coordinator) {
+        if self.ending.contains_key(&txn) {
+            return;
+        }
+        for (Encoded(offset_key), Encoded(value)) in rows {
+            self.put(txn, (offset_key.clone(), value), &mut coordinator.table, &mut coordinator.pending);
+        }
+    }
+
+    fn put(
+        &mut self,
+        txn: TxnId,
+        (offset_key, value): (Vec<u8>, &[u8]),
+        table: &mut Table,
+        pending: &mut PendingOffsets,
+    ) {
+        let key = [&prefix(txn)[..], &offset_key].concat();
+        let pending = pending.entry(offset_key).or_default();
+        pending.committed_ms = OffsetRow::committed_ms(value).unwrap_or(0);
+        match table.get(&key) {
+            Some(old) => self.bytes -= row_bytes(&key, old),
+            None => pending.transactions += 1,
+        }
+        self.bytes += row_bytes(&key, value);
+        table.write(&[Change::Put(&key, value)]);
+    }
+
+    pub fn is_ending(&self) -> bool {
+        !self.ending.is_empty()
     }
 
     /// Stores or discards a transaction's offsets. [`Self::take_ended`] reports when that is durable.

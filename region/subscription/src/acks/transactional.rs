@@ -170,7 +170,8 @@ fn hold<'a>(
         true => sub.acks.ops.remaining(own, position),
         false => sub.acks.ops.compacted.remaining_of_freed(position),
     };
-    env.txns.or_default().acknowledge(txn, sub.cursor(), acks, acked, ack.request_id.map(|id| (key, id)))?;
+    let cursor = (sub.cursor(), own.name());
+    env.txns.or_default().acknowledge(txn, cursor, acks, acked, ack.request_id.map(|id| (key, id)))?;
     Ok(ids)
 }
 

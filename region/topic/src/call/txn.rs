@@ -7,7 +7,7 @@ use api::client_library::ClientLibrary;
 use api::event::{BrokerError, ClientEvent, ErrorCode, TxnResponse};
 use api::io::{BrokerEffect, ClientEffect};
 use api::producer_txn::{ProducerOutcome, ProducerReply, ReplyTo};
-use api::txn::{Outcome, Signal, TxnActionKind, TxnMessage, coordinator_topic};
+use api::txn::{COORDINATORS, Outcome, Signal, TxnActionKind, TxnMessage, coordinator_topic};
 use base::TxnId;
 use context::outbox::{Outbox, TopicEvent};
 
@@ -55,8 +55,10 @@ pub fn respond(to: Requester, txn: TxnId, result: Result<(), BrokerError>, out: 
 }
 
 pub(crate) fn respond_to_producer(to: ReplyTo, txn: TxnId, outcome: ProducerOutcome, out: &mut Outbox) {
-    if let Some(topic) = coordinator_topic(txn.coordinator) {
-        out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic, signal: Signal::Response(to, outcome) })));
+    // Only `to` decides where a response goes.
+    if let Some(topic) = coordinator_topic(txn.coordinator % COORDINATORS as u64) {
+        let signal = Signal::Response(to, outcome);
+        out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic, log: None, signal })));
     }
 }
 

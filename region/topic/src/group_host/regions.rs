@@ -44,11 +44,15 @@ pub(super) fn apply_term(coordinator: &mut Coordinator, namespace: &NamespaceNam
     }
 }
 
-/// The namespace's other regions.
+/// The namespace's other regions, unless those have exact copies of the table.
 pub fn peer_regions(namespace: &NamespaceName, core: &BrokerContext) -> Vec<RegionId> {
     let own = &core.options.region_name;
     let all = core.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
-    let others = all.filter(|all| all.contains(own)).into_iter().flatten().filter(|region| *region != own);
+    let others = all
+        .filter(|all| all.contains(own) && core.log_copies(namespace).is_none())
+        .into_iter()
+        .flatten()
+        .filter(|region| *region != own);
     others.filter_map(|region| core.region_number(region)).collect()
 }
 

@@ -4,11 +4,13 @@ use crate::log::TopicLog;
 use crate::log::copy::PrimaryView;
 use crate::log::requests::{Requester, Ticket};
 use crate::log::state::LogState;
-use base::{Now, Position, RegionId};
+use base::{NamespaceName, Now, Position, RegionId};
 use bytes::Bytes;
 use managed::{CursorError, Imported, ProgressImport, RequiredCursor};
 use subscription::env::SubId;
-use txn::participant::{Participant, hides_entries_up_to, is_txn_record, open_after};
+use txn::participant::{
+    Participant, hides_entries_up_to, is_other_log_key, is_txn_record, open_after, other_log_record,
+};
 
 impl TopicLog {
     pub(crate) fn open_feed(&mut self, region: RegionId) {
@@ -30,10 +32,11 @@ impl TopicLog {
         view: Option<PrimaryView>,
         update: Option<&[u8]>,
         required: Vec<RequiredCursor>,
+        other_logs: &[NamespaceName],
     ) -> Result<(u64, Imported), CursorError> {
         let dropped = view.map_or(Position::EARLIEST, |view| view.state.dropped);
-        let keeps_record = &|key: &[u8]| hides_entries_up_to(key, dropped);
-        let own_records = view.map(PrimaryView::to_record).into_iter().collect();
+        let keeps_record = &|key: &[u8]| hides_entries_up_to(key, dropped) || is_other_log_key(key);
+        let own_records = other_logs.iter().map(other_log_record).chain(view.map(PrimaryView::to_record)).collect();
         let import = ProgressImport { update, required, keeps_record, own_records };
         let ctx = self.requests.context(SubId::TOPIC);
         let imported = self.ledger.import_progress(now, import, ctx, &mut self.ledger_fx)?;

@@ -17,7 +17,8 @@ use crate::settings::CopyRole;
 use api::properties::REPLICATED;
 use base::{Now, Position, RegionId, Tenure};
 use bytes::Bytes;
-use context::primary::is_served_everywhere;
+use context::BrokerContext;
+use context::primary::{Routing, is_served_everywhere};
 use link::copy::ends;
 use managed::{ProgressRule, ProgressSide, RecordChange, TrimHolder};
 use serde::de::DeserializeOwned;
@@ -30,6 +31,8 @@ pub const LINK_CURSOR_PREFIX: &str = "pulsar.repl.";
 
 const TENURE_KEY: &[u8] = b"g";
 const PRIMARY_KEY: &[u8] = b"p";
+/// The tenure of the last failover whose transactions are recovered.
+const RECOVERED_KEY: &[u8] = b"h";
 
 /// Everything in the cursor ledger is copied, except what is listed here.
 const PROGRESS: ProgressRule = ProgressRule { has_cursor: is_copied_cursor, has_record: is_copied_record };
@@ -117,6 +120,12 @@ impl TopicLog {
         self.copy_role().is_some_and(|role| !role.is_primary)
     }
 
+    /// False while the topic must keep its state, because another region is or may become the primary.
+    pub(crate) fn may_change(&self, core: &BrokerContext) -> bool {
+        self.copy_role()
+            .is_none_or(|role| role.is_primary && core.producer_routing(self.name.namespace()) == Routing::Local)
+    }
+
     /// I1
     pub(crate) fn must_reopen_for_role(&self, env: &TopicEnv<'_>) -> bool {
         self.copy_role() != CopyRole::of(&self.name, &self.settings.remote_regions, env.core)
@@ -182,6 +191,14 @@ impl TopicLog {
     /// Called when the topic becomes ready. Returns false if the start of the tenure cannot be stored.
     pub(crate) fn begin_tenure(&mut self, env: &TopicEnv<'_>) -> bool {
         let Some(role) = self.copy_role().filter(|role| role.is_primary) else { return true };
+        // The inherited transactions come first, because the next open no longer looks for them.
+        if self.txns.as_used().is_some() {
+            self.write_txn_records(env.now);
+        }
+        if !self.txns.is_written() {
+            return false;
+        }
+
         let known = self.primary_view().map_or(0, |view| view.end_offset).max(origin_offset::stored_end(self));
         let mut end = self.state.next_index.max(known);
         let before: Option<TenureStart> = self.decode_record(TENURE_KEY);
@@ -204,6 +221,36 @@ impl TopicLog {
             self.skip_to_offset(end);
         }
         true
+    }
+
+    pub(crate) fn recovered_failover(&self) -> Tenure {
+        self.decode_record(RECOVERED_KEY).unwrap_or_default()
+    }
+
+    /// False if that cannot be stored now.
+    pub(crate) fn mark_recovered(&mut self, failover: Tenure, now: Now) -> bool {
+        self.write_owner_records(Requester::Log, now, vec![put(RECOVERED_KEY, &failover)]).is_ok()
+    }
+
+    /// The log's progress has the registration of every transaction with an entry up to here.
+    pub(super) fn covered_end(&self) -> Position {
+        self.written_end().max(self.primary_view().map_or(Position::EARLIEST, |view| view.end))
+    }
+
+    /// Where the log ended when this region last was its primary, unless it has had another primary's progress since.
+    pub(super) fn written_end(&self) -> Position {
+        let written = match self.decode_record::<TenureStart>(TENURE_KEY) {
+            Some(start) if start.primary == self.state.origin_index.own_region() => {
+                self.tenure_ends().into_iter().rfind(|end| end.ledger.tenure() <= start.tenure)
+            }
+            Some(_) => None,
+            // The ledgers of a copy have other addresses than positions.
+            None => {
+                let stored = self.ledger.store().record().ledgers_after(base::LedgerId(0));
+                stored.take_while(|ledger| ledger.first.is_none()).last().map(managed::LedgerRecord::last_position)
+            }
+        };
+        written.unwrap_or(Position::EARLIEST)
     }
 
     /// What this region says when it opens a link.

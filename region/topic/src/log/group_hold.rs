@@ -62,6 +62,8 @@ fn is_needed(log: &TopicLog, env: &TopicEnv<'_>) -> bool {
     log.settings.policies.storage.retention.keeps_nothing()
         && directory.uses_kafka(log.name.namespace())
         && !log.name.is_system()
+        // An exact copy trims only what the primary has trimmed.
+        && !log.is_copy_standby()
         && coordinator_topic(log.name.namespace()).is_some_and(|topic| directory.has_topic(&topic))
 }
 

@@ -56,6 +56,11 @@ impl TopicLog {
         change
     }
 
+    /// Whether every change of the topic's record is stored.
+    pub(crate) fn is_record_stored(&self) -> bool {
+        self.record.is_stored()
+    }
+
     /// Continues loading the subscriptions in a later step.
     pub(crate) fn resume_loading_at(&mut self, due: Mono) {
         self.phase = Phase::Opening(Opening::Subscriptions { due });

@@ -20,6 +20,9 @@ pub struct TopicRecord {
     pub created_ms: u64,
     /// Distinguishes this topic from a deleted one of the same name; remote regions compare it.
     pub incarnation: u64,
+    /// Set in an exact copy: the primary's [`Self::identity`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity: Option<std::num::NonZeroU64>,
     /// Epoch of the last exclusive producer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<u64>,
@@ -49,6 +52,11 @@ pub struct Predecessor {
 }
 
 impl TopicRecord {
+    /// The topic's [`tenancy::Directory::incarnation`], which committed offsets name. Exact copies have the same.
+    pub(crate) fn identity(&self) -> u64 {
+        tenancy::topic_identity(self.created_ms, self.incarnation, self.identity)
+    }
+
     /// Replaces the properties. In a protected namespace, those that change get the versions by which other regions merge them.
     pub(crate) fn set_properties(
         &mut self,
@@ -185,6 +193,10 @@ impl RecordStore {
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(self.at_creation.iter().cloned());
         (compare, writes)
+    }
+
+    pub(crate) fn is_stored(&self) -> bool {
+        self.stored == self.changes
     }
 
     /// Registers an in-memory change. Returns its number and, if no write is in flight, the write to send.

@@ -121,12 +121,12 @@ impl TopicLog {
         self.continue_replay(env)
     }
 
-    /// The position up to which no entry of another region's transaction is undecided. A primary's own records list its open ones.
+    /// The position up to which no entry of another region's transaction is undecided. A new primary inherits the later ones.
     fn decided_at_open(&self) -> Position {
         match self.copy_role() {
             None => decided_up_to(&self.ledger),
-            Some(role) if role.is_primary => Position::LATEST,
-            Some(_) => self.primary_view().map_or(Position::EARLIEST, |view| view.decided()),
+            Some(role) if role.is_primary => self.covered_end(),
+            Some(_) => self.written_end().max(self.primary_view().map_or(Position::EARLIEST, |view| view.decided())),
         }
     }
 
@@ -174,8 +174,10 @@ impl TopicLog {
                     Ok(Some(txns)) => *self.txns.or_default() = txns,
                     Err(key) => return ReplayProgress::Corrupt(format!("transaction record {key} is damaged")),
                 }
+                let inherited = self.state.undecided.take_if(|_| self.copy.is_some()).map(|range| range.0);
                 self.txns.or_default().set_first_undecided(self.state.undecided.as_ref().map(|range| range.0));
-                let first = self.txns.scan_from().map(|from| self.ledger.chain().next(from.previous()));
+                let from = self.txns.scan_from().into_iter().chain(inherited).min();
+                let first = from.map(|from| self.ledger.chain().next(from.previous()));
                 replay.next = first.unwrap_or(Position::LATEST);
                 replay.mode = ReplayMode::Transactions;
                 continue;
@@ -210,7 +212,7 @@ impl TopicLog {
 
     fn observe_replayed(&mut self, entries: Vec<Entry>, env: &TopicEnv<'_>) -> Result<(), String> {
         let decided = self.decided_at_open();
-        let is_copy = self.is_copy_standby();
+        let is_copy = self.copy.is_some();
         for entry in entries {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { break };
             if entry.position > replay.until {
@@ -253,7 +255,13 @@ impl TopicLog {
                     break;
                 }
                 ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &view),
-                ReplayMode::Transactions => self.txns.or_default().scan(&entry, env.now.wall_ms),
+                ReplayMode::Transactions => {
+                    let txns = self.txns.or_default();
+                    if is_copy && entry.position > decided {
+                        txns.inherit(&entry, decided, self.name.namespace(), env.now);
+                    }
+                    txns.scan(&entry, env.now.wall_ms);
+                }
             }
         }
         Ok(())

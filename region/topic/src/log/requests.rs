@@ -42,6 +42,7 @@ pub enum Requester {
     Locator,
     Offsets,
     Progress,
+    Redo,
     Replay,
     Stats,
     TimeSearch,
@@ -164,7 +165,11 @@ impl TopicLog {
 
     pub(crate) fn delete_cursor(&mut self, by: Requester, now: Now, id: CursorId) {
         let ctx = self.new_context(by);
+        let name = self.txns.as_used().and_then(|_| Some(self.ledger.cursor(id)?.name().to_owned()));
         self.ledger.delete_cursor(now, id, ctx, &mut self.ledger_fx);
+        if let Some(name) = name.filter(|_| self.ledger.cursor(id).is_none()) {
+            self.participant().forget_cursor(id, &name);
+        }
     }
 
     /// Like [`Self::delete_cursor`], if the result is not needed.

@@ -85,8 +85,15 @@ impl Topic {
     }
 
     fn admin_drain(&self, id: AdminId, env: &mut TopicEnv<'_>) {
+        let log = &self.path.log;
         let of_messages = || drain_status(&self.path, &self.offset_sync, env);
-        let status = self.groups.drain_status(&self.path.log, env).unwrap_or_else(of_messages);
+        let mut status = self.groups.drain_status(log, env).unwrap_or_else(of_messages);
+        if log.is_copy_primary() {
+            // Coordinators and transactions go on without producers, until this node has seen the switchover begin.
+            let is_hosting = self.coordinator.is_hosted() || log.name().is_group_coordinator();
+            let is_running = log.may_change(env.core) && (is_hosting || log.txns().open().len() > 0);
+            status.untold += u64::from(is_running || self.coordinator.is_writing() || self.groups.is_writing());
+        }
         reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }
 }

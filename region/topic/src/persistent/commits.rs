@@ -52,7 +52,7 @@ impl Topic {
         }
         for txn in self.transactions.take_describable() {
             if let Some(part) = self.describe(txn, env) {
-                crate::transactions::send(txn, CommitSignal::Described(part).into(), &self.path.log, env);
+                crate::transactions::send(txn, CommitSignal::Described(part).into(), &mut self.path.log, env);
             }
         }
         self.transactions.commits().log.settle(&mut self.path.log, env);

@@ -37,7 +37,7 @@ impl Topic {
             (Requester::Log, Attachment { ctx, result }) => log.handle_attachment(env.now, ctx, result),
             (Requester::Log, _) => (),
             (Requester::Progress, Cursor { ctx, result: Ok(()) }) => {
-                replication.copies.0.or_default().receiving.handle_stored(ctx, env);
+                replication.copies.0.or_default().receiving.handle_stored(ctx, log, env);
             }
             (Requester::Replay, Read { result, .. }) => {
                 let progress = log.handle_replay_read(result, env);
@@ -68,6 +68,7 @@ impl Topic {
             (Requester::LateCopies, Read { result, .. }) => {
                 self.transactions.commits().copies.handle_read(result, &mut self.path, env)
             }
+            (Requester::Redo, Read { result, .. }) => self.transactions.redo_records().handle_read(result, log, env),
             (Requester::CommitLog, done) => self.transactions.commits().log.complete(done, log, env),
             (Requester::Compaction, done) => self.compaction.complete(done, log, env),
             (Requester::Delayed, done) => self.delayed.complete(done, &mut self.path, env),

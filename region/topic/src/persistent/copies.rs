@@ -87,6 +87,13 @@ impl Topic {
         replication.links.handle_link_stored(log, env);
     }
 
+    /// Called when the topic's record is stored. An update may have changed it.
+    pub(super) fn confirm_progress(&mut self, env: &mut TopicEnv<'_>) {
+        if let Some(copies) = self.path.replication.copies.0.if_used() {
+            copies.receiving.confirm_stored(&self.path.log, env);
+        }
+    }
+
     /// Called when a region's link is accepted.
     pub(super) fn begin_receiving_progress(&mut self, from: &RegionName, link: u64, env: &TopicEnv<'_>) {
         let role = self.path.log.copy_role();

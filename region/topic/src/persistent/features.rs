@@ -80,7 +80,9 @@ impl Topic {
         while let Some(done) = self.path.log.take_compacted_read() {
             self.complete(done, env);
         }
-        self.groups.settle(&mut self.path, env); // It ends transactions.
+        self.groups.confirm(&mut self.path.log, env); // It ends transactions.
+        self.settle_txn_log_parts(env);
+        self.groups.settle(&mut self.path, env);
         self.settle_commits(env);
         let path = &mut self.path;
         self.transactions.settle(path, env);

@@ -204,16 +204,7 @@ impl Topic {
             TopicCall::Offsets(call) => {
                 self.offsets.handle_after_adoption(call, &mut self.path.publishing.queue, &mut self.path.log, env);
             }
-            TopicCall::Txn(message) if message.is_for_coordinator() => {
-                self.coordinator.handle(CoordinatorInput::Message(*message), env)
-            }
-            TopicCall::Txn(message) => match message.signal {
-                api::txn::Signal::End(outcome) if self.path.log.name().is_group_coordinator() => {
-                    self.groups.end_txn(message.txn, outcome, &self.path.log, env)
-                }
-                api::txn::Signal::Commit(signal) => self.handle_commit_signal(message.txn, message.topic, *signal, env),
-                _ => self.transactions.handle_message(*message, &mut self.path, env),
-            },
+            TopicCall::Txn(message) => self.handle_txn_message(*message, env),
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
             TopicCall::Group(call) => self.groups.handle(*call, &self.path.log, env),
             TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.path.log, env),
@@ -288,17 +279,18 @@ impl Topic {
     pub fn handle_barrier(&mut self, region: &RegionName, progress: Progress, ticket: u64, env: &mut TopicEnv<'_>) {
         match progress {
             _ if !self.is_ready() => (),
-            Progress::Acks if self.path.log.is_copy_primary() => {
+            Progress::Acks | Progress::RedoCursor if self.path.log.is_copy_primary() => {
                 self.path.replication.copies.0.or_default().standbys.handle_barrier(region, ticket);
             }
             Progress::Acks => self.path.replication.replicated.release(region, ticket, &mut self.path.subs, env),
             Progress::Report => self.path.replication.links.release_report(region, ticket, &self.path.log, env),
-            Progress::GroupOffsets => {
+            Progress::RedoCursor => (),
+            Progress::GroupOffsets if self.path.log.copy_role().is_none() => {
                 if let Some(region) = env.core.region_number(region) {
                     self.groups.handle_barrier(region, ticket, env.now.mono);
                 }
             }
-            Progress::FunctionState | Progress::Commits => {
+            Progress::FunctionState | Progress::Commits | Progress::GroupOffsets => {
                 if let Some(order) =
                     self.path.replication.links.out.get_mut(region).and_then(|link| link.order.as_mut())
                 {

@@ -97,6 +97,7 @@ impl Topic {
             }
             RecordEvent::LogExists => (),
             RecordEvent::Stored { change } => {
+                self.confirm_progress(env);
                 self.path.publishing.confirm_stored_epochs(change, &self.path.log, env);
                 self.admin.handle_terminated_stored(change, &mut self.path, env);
                 self.admin.handle_properties_stored(change, env);
@@ -200,6 +201,7 @@ impl Topic {
         self.open_copy(env);
         self.checkpointing.shorten_replay(&mut self.path, env);
         self.await_commits_after_failover(env);
+        self.open_txn_log_parts(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.

@@ -23,7 +23,9 @@ pub(crate) fn drain_status(path: &DataPath, offset_sync: &OffsetSync, env: &Topi
     let DataPath { log, subs, .. } = path;
     let replicated = subs.by_id.values().filter(|sub| sub.is_replicated());
     let is_replicated = |cursor| subs.of_cursor(log.ledger(), cursor).is_some_and(|sub| sub.is_replicated());
-    let in_txns = log.txns().open().filter(|txn| log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
+    // Exact copies take open transactions over.
+    let open = log.txns().open().filter(|_| log.copy_role().is_none());
+    let in_txns = open.filter(|txn| log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
     // The entries of an earlier primary may still be on their way. Where standbys accept producers, some always are.
     let awaited = |to: &RegionName| {
         let link =
@@ -91,7 +93,7 @@ fn unsynced_subscriptions(path: &DataPath, env: &TopicEnv<'_>) -> u64 {
         .iter()
         .filter(matters)
         .map(|region| match log.is_copy_primary() {
-            true => u64::from(!replication.copies.0.standbys.is_confirmed_by(region, log)),
+            true => u64::from(!replication.copies.0.standbys.is_confirmed_by(region, log) || !log.txns().is_settled()),
             false => replication.replicated.unsynced_to(region, subs),
         })
         .sum()

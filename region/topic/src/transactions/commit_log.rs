@@ -194,5 +194,10 @@ fn applying(entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) -> Stage 
 
 /// Sends a message of a standby, which is about no single transaction.
 pub(crate) fn send(topic: TopicName, signal: CommitSignal, env: &mut TopicEnv<'_>) {
-    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn: TxnId::default(), topic, signal: signal.into() })));
+    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage {
+        txn: TxnId::default(),
+        topic,
+        log: None,
+        signal: signal.into(),
+    })));
 }

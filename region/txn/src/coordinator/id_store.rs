@@ -5,7 +5,7 @@
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::Outcome;
-use base::{Mono, NamespaceName};
+use base::{Mono, NamespaceName, Tenure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -43,6 +43,9 @@ pub(super) struct IdRow {
     /// A metadata revision at which its namespace existed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
+    /// Only in a transaction log: the tenure in which its producer was initialized.
+    #[serde(default, skip_serializing_if = "super::rows::is_first_tenure")]
+    pub tenure: Tenure,
     /// The connection of this node that began the transaction explicitly.
     #[serde(skip)]
     pub begun_on: Option<u64>,
@@ -207,11 +210,11 @@ impl IdStore {
     /// Makes room for a new id. A full store takes it from the largest namespace, so no tenant evicts a smaller one's ids.
     pub(super) fn make_room(
         &mut self,
-        namespace: &NamespaceName,
+        (namespace, namespace_max): (&NamespaceName, usize),
         is_idle: impl Fn(&IdRow) -> bool,
         table: &mut Table,
     ) -> Result<(), BrokerError> {
-        let own = self.by_namespace.get_key_value(namespace).filter(|(_, ids)| ids.len() >= NAMESPACE_IDS_MAX);
+        let own = self.by_namespace.get_key_value(namespace).filter(|(_, ids)| ids.len() >= namespace_max);
         let largest = || self.by_namespace.iter().max_by_key(|(_, ids)| ids.len());
         let full = own.or_else(|| if self.rows.len() >= IDS_MAX { largest() } else { None });
         let Some((full, ids)) = full else { return Ok(()) };

@@ -9,13 +9,14 @@
 //! - I4  an `End` without a new epoch is refused on a connection that is older than the one that began the transaction. It may
 //!   be a delayed request for the previous transaction, which the client has repeated on the newer connection.
 //! - I5  the ids of a deleted namespace are removed, and their transactions aborted, before a later one of its name is served.
+//! - I6  a failover that may have lost requests fences every producer. Its row may lack a transaction or an epoch, so it gets a new id.
 //!
 //! **Tests**  `producers/tests.rs`.
 
 #[cfg(test)]
 mod tests;
 
-use super::id_store::{IdRow, IdStore, Key, Phase};
+use super::id_store::{IdRow, IdStore, Key, NAMESPACE_IDS_MAX, Phase};
 use super::{Call, Coordinator, Effect, Member, Requester, check_timeout, rows};
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::{ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, TransactionalIdInfo};
@@ -125,7 +126,7 @@ impl Producers {
             ProducerOp::Init { timeout_ms, current } => request.init(*timeout_ms, *current),
             ProducerOp::Add { producer, members, is_implicit } => {
                 let members = members.iter().cloned().map(|(topic, subscription)| Member { topic, subscription });
-                request.add(*producer, members.collect(), *is_implicit)
+                request.add(*producer, &members.collect::<Vec<_>>(), *is_implicit)
             }
             ProducerOp::End { producer, commits, bumps_epoch } => {
                 request.end(*producer, if *commits { Outcome::Commit } else { Outcome::Abort }, *bumps_epoch)
@@ -183,6 +184,22 @@ impl Request<'_> {
         }
     }
 
+    /// I6
+    fn is_lost(&self, row: &IdRow) -> bool {
+        self.coordinator.own_log.as_ref().is_some_and(|own| row.tenure < own.copies.lossy_failover)
+    }
+
+    /// The row of a producer that may go on.
+    fn current_row(&self) -> Result<IdRow, BrokerError> {
+        let row = self.row()?;
+        if self.is_lost(&row) {
+            let text =
+                "has lost its producer in a failover, and its last transaction may be lost: start a new producer";
+            return Err(self.error(ErrorCode::ProducerFenced, text));
+        }
+        Ok(row)
+    }
+
     fn fenced(&self) -> BrokerError {
         self.error(ErrorCode::ProducerFenced, "has a newer producer: close this one")
     }
@@ -223,9 +240,12 @@ impl Request<'_> {
         match (&old, by) {
             (None, _) => {
                 self.ids.check_quota(&self.key.0, self.now.mono)?;
-                let Coordinator { unfinished, table, .. } = &mut *self.coordinator;
-                self.ids.make_room(&self.key.0, |row| !unfinished.contains_key(&row.txn), table)?;
+                let Coordinator { unfinished, table, own_log, .. } = &mut *self.coordinator;
+                // A transaction log stands for all coordinators of a region.
+                let ids_max = NAMESPACE_IDS_MAX * if own_log.is_some() { COORDINATORS } else { 1 };
+                self.ids.make_room((&self.key.0, ids_max), |row| !unfinished.contains_key(&row.txn), table)?;
             }
+            (Some(old), _) if self.is_lost(old) => (),
             (Some(old), Some(current)) if current != old.producer => match old.phase {
                 Phase::Initialized { by: first } if first == by => return self.conclude(old.clone()),
                 // It has missed the response with its new epoch.
@@ -234,16 +254,17 @@ impl Request<'_> {
             },
             (Some(_), _) => (),
         }
-        let producer = self.next_epoch(old.as_ref().map(|old| old.producer));
+        let producer = self.next_epoch(old.as_ref().filter(|old| !self.is_lost(old)).map(|old| old.producer));
         let owner = self.call.role.clone();
         let phase = Phase::Initialized { by };
         let txn = old.map_or(0, |old| old.txn);
         let revision = self.call.revision;
-        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, revision, begun_on: None })
+        let tenure = self.coordinator.tenure();
+        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, revision, tenure, begun_on: None })
     }
 
-    fn add(&mut self, producer: ProducerEpoch, members: Vec<Member>, is_implicit: bool) -> Result<(), BrokerError> {
-        let mut row = self.row()?;
+    fn add(&mut self, producer: ProducerEpoch, members: &[Member], is_implicit: bool) -> Result<(), BrokerError> {
+        let mut row = self.current_row()?;
         self.check_epoch(&row, producer)?;
         if row.phase == Phase::Begun {
             self.check_open(&row)?;
@@ -258,12 +279,12 @@ impl Request<'_> {
         // The caller's right to the id is checked above.
         let call =
             Call { requester: Requester::Producer(self.call.reply_to, producer), role: None, is_super_user: true };
-        self.coordinator.add(&call, self.coordinator.id_of(row.txn), members, self.now);
+        self.coordinator.add(&call, self.coordinator.id_of(row.txn), members, &|_| None, self.now);
         Ok(())
     }
 
     fn end(&mut self, producer: ProducerEpoch, outcome: Outcome, bumps_epoch: bool) -> Result<(), BrokerError> {
-        let row = self.row()?;
+        let row = self.current_row()?;
         let phase = Phase::Ended { by: producer, outcome };
         match row.phase {
             same if same == phase => return self.conclude(row),
@@ -283,7 +304,15 @@ impl Request<'_> {
             // The producer cannot know whether a failed send has begun a transaction.
             (_, Outcome::Abort) => (),
         }
+        let commits = outcome == Outcome::Commit;
+        if commits && !self.coordinator.prepare_for(row.txn, self.call, self.now)? {
+            return Ok(());
+        }
         let producer = if bumps_epoch { self.next_epoch(Some(producer)) } else { producer };
+        if commits && let Some(txn) = self.coordinator.take(row.txn) {
+            self.coordinator.write_redo_record(&txn); // The row follows, and implies the decision (I2).
+            self.coordinator.keep(txn);
+        }
         self.conclude(IdRow { producer, phase, ..row })
     }
 
@@ -304,7 +333,8 @@ impl Request<'_> {
         let to = Requester::Producer(self.call.reply_to, row.producer);
         apply_decision(&row, self.coordinator); // I2
         if let Some(txn) = self.coordinator.unfinished.get_mut(&row.txn) {
-            return txn.await_end(to);
+            // An `Init` waits for the end of the previous transaction, whatever its outcome.
+            return txn.await_end(to, txn.header.outcome.unwrap_or(Outcome::Abort));
         }
         self.coordinator.defer(version, Effect::Respond { to, txn: self.coordinator.id_of(row.txn), result: Ok(()) });
         Ok(())

@@ -76,12 +76,12 @@ impl Fixture {
 
     fn add(&mut self, txn: TxnId, names: &[&str]) -> Vec<String> {
         let members = names.iter().map(|name| Member { topic: topic(name), subscription: None }).collect();
-        self.coordinator.add(&call("app"), txn, members, self.now);
+        self.coordinator.add(&call("app"), txn, &members, &|_| None, self.now);
         self.effects()
     }
 
     fn signal(&mut self, txn: TxnId, name: &str, signal: Signal) -> Vec<String> {
-        self.coordinator.handle_message(TxnMessage { txn, topic: topic(name), signal }, self.now);
+        self.coordinator.handle_message(TxnMessage { txn, topic: topic(name), log: None, signal }, self.now);
         self.effects()
     }
 

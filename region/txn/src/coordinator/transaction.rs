@@ -1,11 +1,15 @@
 //! One unfinished transaction: its topics, the replies that it waits for, and the requests that wait for those.
 
+use super::delegation::Delegating;
+use super::own_log::InLog;
 use super::recording::Recording;
 use super::rows::{Header, Member};
 use super::{Effect, Requester};
 use api::commit_log::CommitSignal;
 use api::event::{BrokerError, ErrorCode};
+use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Outcome, Registration, Signal, TxnInfo, TxnMessage, TxnStatus};
+use api::txn_log::{DelegatedReply, DelegatedRequest};
 use base::{Mono, NamespaceName, Now, TopicName, TxnId, earliest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +19,7 @@ use tenancy::accounts::{Accounts, Charge, MemoryKind};
 /// The names of a transaction's topics and subscriptions, as [`Member::bytes`] counts them: about 15,000 partitions.
 const MEMBER_BYTES_MAX: u64 = 2 << 20;
 /// Requests that may wait for one registration, or for the end.
-const WAITERS_MAX: usize = 64;
+pub(super) const WAITERS_MAX: usize = 64;
 /// The first and the longest wait before a message is repeated.
 const RETRY_MIN: Duration = Duration::from_millis(100);
 const RETRY_MAX: Duration = Duration::from_secs(1);
@@ -35,10 +39,16 @@ struct AddRequest {
 #[derive(Debug)]
 pub(super) struct Transaction {
     pub id: TxnId,
+    /// Names it in the table (`rows`).
+    pub key: u64,
     pub header: Header,
+    /// Set if the header has a delegate.
+    pub delegating: Option<Box<Delegating>>,
+    /// Set if the coordinator is a transaction log.
+    pub in_log: Option<Box<InLog>>,
     /// The table's entry with its latest change.
     pub version: Version,
-    /// The entry with its first row.
+    /// The entry that must be durable before any topic or transaction log learns of it.
     pub created: Version,
     pub expires: Mono,
     pub member_bytes: u64,
@@ -51,18 +61,22 @@ pub(super) struct Transaction {
     recording: Option<Box<Recording>>,
     /// The topics that have not applied the decision; `None` until the decision is durable, and recorded where it must be.
     ending: Option<BTreeSet<TopicName>>,
-    end_waiters: Vec<Requester>,
+    /// Each with the outcome that it has asked for.
+    end_waiters: Vec<(Requester, Outcome)>,
     /// When messages without a reply are repeated, and the wait before that.
     retry: Option<(Mono, Duration)>,
 }
 
 impl Transaction {
-    pub(super) fn new(id: TxnId, header: Header, version: Version, now: Now) -> Self {
+    pub(super) fn new(id: TxnId, key: u64, header: Header, version: Version, now: Now) -> Self {
         // The next owner's clock may be behind, and must not lengthen the time-out.
         let left_ms = header.deadline_ms.saturating_sub(now.wall_ms.max(header.opened_ms));
         Self {
             id,
+            key,
             header,
+            delegating: None,
+            in_log: None,
             version,
             created: version,
             expires: now.mono + Duration::from_millis(left_ms),
@@ -80,6 +94,19 @@ impl Transaction {
 
     pub(super) fn namespaces(&self) -> impl Iterator<Item = &NamespaceName> {
         self.members.iter().map(|member| member.topic.namespace())
+    }
+
+    pub(super) fn members(&self) -> impl Iterator<Item = &Member> {
+        self.members.iter()
+    }
+
+    /// Whether it has no outcome, and this coordinator has proposed none.
+    pub(super) fn is_open(&self) -> bool {
+        self.header.outcome.is_none() && self.proposal().is_none()
+    }
+
+    pub(super) fn is_registered(&self, member: &Member) -> bool {
+        self.registered.contains(&(member.topic.clone(), member.access()))
     }
 
     pub(super) fn has_member(&self, member: &Member) -> bool {
@@ -118,22 +145,29 @@ impl Transaction {
     }
 
     pub(super) fn not_open(&self) -> BrokerError {
-        let state = if self.header.outcome == Some(Outcome::Commit) { "committed" } else { "aborted" };
+        let is_aborted = self.header.outcome.or_else(|| self.proposal()) == Some(Outcome::Abort);
+        let state = if is_aborted { "aborted" } else { "committed" };
         (ErrorCode::InvalidTxnStatus, format!("transaction {} is being {state}: begin a new one", self.id))
     }
 
-    fn send(&self, topic: TopicName, signal: Signal) -> Effect {
-        Effect::Send(TxnMessage { txn: self.id, topic, signal })
+    pub(super) fn send(&self, topic: TopicName, signal: Signal) -> Effect {
+        let log = self.in_log.as_ref().map(|in_log| in_log.namespace.clone());
+        Effect::Send(TxnMessage { txn: self.id, topic, log, signal })
     }
 
-    fn registration(&self, (topic, access): &Target) -> Effect {
+    fn registration(&self, (topic, access): &Target) -> Option<Effect> {
+        if self.is_delegated(topic) {
+            let from_topic = self.members.range(Member { topic: topic.clone(), subscription: None }..);
+            let member = from_topic.take(2).find(|member| member.access() == *access)?;
+            return self.request_to_log(Some(topic), DelegatedRequest::Add(member.subscription.clone()));
+        }
         let wanted = Registration {
             access: *access,
             owner: self.header.owner.clone(),
             deadline_ms: self.header.deadline_ms,
             producer: self.header.producer,
         };
-        self.send(topic.clone(), Signal::Register(wanted))
+        Some(self.send(topic.clone(), Signal::Register(wanted)))
     }
 
     fn respond(&self, to: Requester, result: Result<(), BrokerError>) -> Effect {
@@ -142,21 +176,21 @@ impl Transaction {
 
     // ---- registration: these return responses, which the caller sends once the members are durable ----
 
-    pub(super) fn register(
-        &mut self,
-        to: Requester,
-        members: &[Member],
-        now: Now,
-        fx: &mut Vec<Effect>,
-    ) -> Vec<Effect> {
-        let rest: Vec<Target> = members.iter().map(|member| (member.topic.clone(), member.access())).collect();
-        for target in &rest {
-            if !self.registered.contains(target) && !self.registering.contains_key(target) {
-                fx.push(self.registration(target));
-                self.registering.insert(target.clone(), Vec::new());
+    /// Returns the requests for the registrations that are neither done nor requested.
+    pub(super) fn request_registrations(&mut self, members: &[Member], now: Now) -> Vec<Effect> {
+        let mut requests = Vec::new();
+        for target in members.iter().map(|member| (member.topic.clone(), member.access())) {
+            if !self.registered.contains(&target) && !self.registering.contains_key(&target) {
+                requests.extend(self.registration(&target));
+                self.registering.insert(target, Vec::new());
                 self.retry.get_or_insert((now.mono + RETRY_MIN, RETRY_MIN));
             }
         }
+        requests
+    }
+
+    pub(super) fn await_registrations(&mut self, to: Requester, members: &[Member]) -> Vec<Effect> {
+        let rest = members.iter().map(|member| (member.topic.clone(), member.access())).collect();
         self.advance(AddRequest { to, rest }).into_iter().collect()
     }
 
@@ -186,16 +220,25 @@ impl Transaction {
         let Some((target, waiters)) = self.registering.remove_entry(&(topic.clone(), access)) else {
             return Vec::new();
         };
-        self.retry = self.retry.filter(|_| !self.registering.is_empty());
+        self.stop_retrying_if_answered();
+        let reply = DelegatedReply::Registered { access, refusal: refusal.clone() };
+        let mut responses = self.replies_to_delegators(Some(topic), &reply);
         if let Some(reason) = refusal {
             let error = || Err((ErrorCode::NotAllowed, reason.clone()));
-            return waiters.into_iter().map(|request| self.respond(request.to, error())).collect();
+            responses.extend(waiters.into_iter().map(|request| self.respond(request.to, error())));
+            return responses;
         }
         self.registered.insert(target);
-        waiters.into_iter().filter_map(|request| self.advance(request)).collect()
+        responses.extend(waiters.into_iter().filter_map(|request| self.advance(request)));
+        responses
     }
 
-    /// The transaction is decided: rejects the requests that still wait for a registration.
+    /// Called in an open transaction after a reply.
+    pub(super) fn stop_retrying_if_answered(&mut self) {
+        self.retry = self.retry.filter(|_| !self.registering.is_empty() || !self.requests_of_log().is_empty());
+    }
+
+    /// The transaction is ending: rejects the requests that still wait for a registration.
     pub(super) fn stop_registering(&mut self) -> Vec<Effect> {
         self.retry = None;
         let waiters = std::mem::take(&mut self.registering).into_values().flatten();
@@ -204,12 +247,12 @@ impl Transaction {
 
     // ---- the end ----
 
-    pub(super) fn await_end(&mut self, to: Requester) -> Result<(), BrokerError> {
+    pub(super) fn await_end(&mut self, to: Requester, wanted: Outcome) -> Result<(), BrokerError> {
         if self.end_waiters.len() >= WAITERS_MAX {
             let text = format!("{WAITERS_MAX} requests already wait for the end of transaction {}: try again", self.id);
             return Err((ErrorCode::TooMany, text));
         }
-        self.end_waiters.push(to);
+        self.end_waiters.push((to, wanted));
         Ok(())
     }
 
@@ -242,9 +285,10 @@ impl Transaction {
         }
     }
 
-    /// Sends the decision to every topic.
+    /// Sends the decision to every topic that does not get it from a transaction log.
     fn start_ending(&mut self, now: Now, fx: &mut Vec<Effect>) {
-        self.ending = Some(self.members.iter().map(|member| member.topic.clone()).collect());
+        let topics = self.members.iter().map(|member| &member.topic).filter(|topic| !self.is_delegated(topic));
+        self.ending = Some(topics.cloned().collect());
         self.retry(now, fx);
     }
 
@@ -270,16 +314,25 @@ impl Transaction {
 
     /// Everyone who waits for a response.
     pub(super) fn requesters(&self) -> impl Iterator<Item = Requester> + '_ {
-        self.registering.values().flatten().map(|request| request.to).chain(self.end_waiters.iter().copied())
+        let adding = self.registering.values().flatten().map(|request| request.to);
+        let preparing = self.waiting_calls().map(|call| Requester::Producer(call.reply_to, ProducerEpoch::default()));
+        adding.chain(preparing).chain(self.end_waiters.iter().map(|(to, _)| *to))
+    }
+
+    pub(super) fn end_waiters(&self) -> &[(Requester, Outcome)] {
+        &self.end_waiters
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.retry.map(|(due, _)| due), self.header.outcome.is_none().then_some(self.expires))
+        earliest(self.retry.map(|(due, _)| due), self.is_open().then_some(self.expires))
     }
 
     /// Sends the messages that have no reply yet.
     pub(super) fn retry(&mut self, now: Now, fx: &mut Vec<Effect>) {
-        fx.extend(self.registering.keys().map(|target| self.registration(target)));
+        fx.extend(self.registering.keys().filter_map(|target| self.registration(target)));
+        fx.extend(self.requests_of_log());
+        let proposal = self.proposal().filter(|_| self.header.outcome.is_none());
+        fx.extend(proposal.and_then(|outcome| self.request_to_log(None, DelegatedRequest::End(outcome))));
         let requests = self.recording.iter().flat_map(|recording| recording.requests());
         fx.extend(requests.map(|(topic, signal)| self.send(topic, signal.into())));
         if let (Some(ending), Some(outcome)) = (&self.ending, self.header.outcome) {
@@ -291,7 +344,7 @@ impl Transaction {
 
     pub(super) fn info(&self) -> TxnInfo {
         let Header { owner, opened_ms, deadline_ms, outcome, .. } = self.header.clone();
-        let status = match outcome {
+        let status = match outcome.or_else(|| self.proposal()) {
             None => TxnStatus::Open,
             Some(Outcome::Commit) => TxnStatus::Committing,
             Some(Outcome::Abort) => TxnStatus::Aborting,

@@ -31,6 +31,11 @@ pub enum Notice {
     },
     /// The topic may describe its part of the transaction for the commit log.
     Describable(TxnId),
+    /// The topic may report its part of the transaction to the transaction log.
+    Prepared {
+        txn: TxnId,
+        number: u64,
+    },
     Acked {
         consumer: ConsumerKey,
         request_id: u64,
@@ -71,6 +76,10 @@ impl Journal {
 
     pub(super) fn is_durable(&self, push: u64) -> bool {
         push <= self.durable
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.is_durable(self.pushed)
     }
 
     /// The number of notices that wait for storage.

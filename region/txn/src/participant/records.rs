@@ -8,6 +8,8 @@
 //! | `to` id `d` | it is committed, and the topic has described its part for the commit log |
 //! | `to` id `e` position | a block of the entries of an open transaction |
 //! | `to` id `k` number | acknowledgements of the transaction: a cursor and its individual acks |
+//! | `to` id `l` | the namespace of its transaction log, if it has one |
+//! | `to` id `s` name `k` number, `to` id `s` name `u` | the same acknowledgements, if it has a transaction log. Cursors have other ids in other regions, so these name theirs, after its length |
 //! | `to` id `u` cursor | the same, for its cumulative ack |
 //! | `to` id `P`, `to` id `A` | its registration to publish or acknowledge: deadline, last entry at the time, owner |
 //! | `to` id `Q`, `to` id `B` | the same, with a producer id and epoch before the owner |
@@ -17,7 +19,7 @@ use super::acks::TxnAck;
 use super::positions::Block;
 use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Registration};
-use base::{LedgerId, Position, TxnId};
+use base::{LedgerId, NamespaceName, Position, TxnId};
 use bytes::{Buf, BufMut, Bytes};
 use managed::{AckSet, CursorId, RecordChange};
 
@@ -26,6 +28,13 @@ const ABORTED: &[u8] = b"ta";
 const LAST: &[u8] = b"tl";
 pub(super) const OPEN: &[u8] = b"to";
 const PROGRESS: &[u8] = b"tp";
+
+/// The cursor of a record of acknowledgements.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum CursorRef {
+    Id(CursorId),
+    Name(String),
+}
 
 /// A decoded record. Of one transaction, registrations sort first.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +48,10 @@ pub(super) enum Record {
         after: Position,
     },
     Described(TxnId),
+    Log {
+        txn: TxnId,
+        log: NamespaceName,
+    },
     Entries {
         txn: TxnId,
         block: Block,
@@ -47,7 +60,7 @@ pub(super) enum Record {
     Acks {
         txn: TxnId,
         number: u64,
-        cursor: CursorId,
+        cursor: CursorRef,
         acks: Vec<TxnAck>,
     },
 }
@@ -71,7 +84,18 @@ impl Record {
             }
             Self::Described(txn) => (txn_key(txn, b"d"), Bytes::new()),
             Self::Entries { txn, block: (key, bytes) } => (with_position(txn_key(txn, b"e"), key), bytes),
-            Self::Acks { txn, number, cursor, acks } => {
+            Self::Log { txn, log } => (txn_key(txn, b"l"), log.to_string().into()),
+            Self::Acks { txn, number, cursor: CursorRef::Name(name), acks } => {
+                let mut key = named_acks_key(txn, &name);
+                if acks.iter().any(|ack| ack.is_cumulative) {
+                    key.put_u8(b'u');
+                } else {
+                    key.put_u8(b'k');
+                    key.put_u64(number);
+                }
+                (key, acks.iter().fold(Vec::new(), with_ack).into())
+            }
+            Self::Acks { txn, number, cursor: CursorRef::Id(cursor), acks } => {
                 let is_cumulative = acks.iter().any(|ack| ack.is_cumulative);
                 let mut key = txn_key(txn, if is_cumulative { b"u" } else { b"k" });
                 key.put_u64(if is_cumulative { cursor.0 } else { number });
@@ -111,12 +135,17 @@ impl Record {
             b'd' => Self::Described(txn),
             b'e' => Self::Entries { txn, block: (take_position(key)?, bytes.clone()) },
             kind @ (b'k' | b'u') => {
-                let cursor = CursorId(value.try_get_u64().ok()?);
-                let mut acks = Vec::new();
-                while !value.is_empty() {
-                    acks.push(take_ack(value, kind == b'u')?);
-                }
-                Self::Acks { txn, number: key.try_get_u64().ok()?, cursor, acks }
+                let cursor = CursorRef::Id(CursorId(value.try_get_u64().ok()?));
+                Self::Acks { txn, number: key.try_get_u64().ok()?, cursor, acks: take_acks(value, kind == b'u')? }
+            }
+            b'l' => Self::Log { txn, log: NamespaceName::parse(str::from_utf8(value).ok()?).ok()? },
+            b's' => {
+                let length = key.try_get_u32().ok()?;
+                let name = str::from_utf8(key.split_off(..length as usize)?).ok()?;
+                let is_cumulative = key.try_get_u8().ok()? == b'u';
+                let number = if is_cumulative { 0 } else { key.try_get_u64().ok()? };
+                let cursor = CursorRef::Name(name.to_owned());
+                Self::Acks { txn, number, cursor, acks: take_acks(value, is_cumulative)? }
             }
             _ => return None,
         })
@@ -126,6 +155,17 @@ impl Record {
 /// Removes everything about an open transaction.
 pub(super) fn remove_txn(txn: TxnId) -> RecordChange {
     remove(txn_key(txn, b""))
+}
+
+pub(super) fn remove_named_acks(txn: TxnId, cursor: &str) -> RecordChange {
+    remove(named_acks_key(txn, cursor))
+}
+
+fn named_acks_key(txn: TxnId, cursor: &str) -> Vec<u8> {
+    let mut key = txn_key(txn, b"s");
+    key.put_u32(cursor.len() as u32);
+    key.put_slice(cursor.as_bytes());
+    key
 }
 
 pub(super) fn remove_aborted(block: Position) -> RecordChange {
@@ -166,6 +206,14 @@ fn with_ack(out: Vec<u8>, ack: &TxnAck) -> Vec<u8> {
     out.put_u32(words.len() as u32);
     words.into_iter().for_each(|word| out.put_i64(word));
     out
+}
+
+fn take_acks(bytes: &mut &[u8], is_cumulative: bool) -> Option<Vec<TxnAck>> {
+    let mut acks = Vec::new();
+    while !bytes.is_empty() {
+        acks.push(take_ack(bytes, is_cumulative)?);
+    }
+    Some(acks)
 }
 
 fn take_ack(bytes: &mut &[u8], is_cumulative: bool) -> Option<TxnAck> {

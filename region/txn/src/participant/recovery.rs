@@ -3,10 +3,10 @@
 use super::Participant;
 use super::open::Open;
 use super::positions::Run;
-use super::records::{self, Record};
+use super::records::{self, CursorRef, Record};
 use super::replicated::{HIDDEN, Replicated};
 use base::{Now, Position};
-use managed::{Entry, ManagedLedger};
+use managed::{CursorId, Entry, ManagedLedger};
 use std::time::Duration;
 use wire::stored::StoredHead;
 
@@ -28,10 +28,10 @@ impl Participant {
         for (key, value) in stored.filter(|(key, _)| *key != HIDDEN) {
             match Record::decode(key, value).ok_or_else(|| format!("{key:?}"))? {
                 // The id of a deleted cursor may be reused.
-                Record::Acks { cursor, .. } if ledger.cursor(cursor).is_none() => {
+                Record::Acks { cursor, .. } if find_cursor(&cursor, ledger).is_none() => {
                     own.journal.push(vec![records::remove(key.clone())]);
                 }
-                record => own.restore(record, now).ok_or_else(|| format!("{key:?}"))?,
+                record => own.restore(record, ledger, now).ok_or_else(|| format!("{key:?}"))?,
             }
         }
         own.aborted.insert(restored);
@@ -40,7 +40,7 @@ impl Participant {
         Ok(Some(own))
     }
 
-    fn restore(&mut self, record: Record, now: Now) -> Option<()> {
+    fn restore(&mut self, record: Record, ledger: &ManagedLedger, now: Now) -> Option<()> {
         match record {
             Record::Aborted(block) => self.aborted.restore(block),
             Record::Last(position) => self.last_finished = Some(position),
@@ -52,12 +52,14 @@ impl Participant {
                 self.resolves.insert((open.resolve_at, txn));
             }
             Record::Described(txn) => self.open.get_mut(&txn)?.is_described = true,
+            Record::Log { txn, log } => self.set_log(txn, log),
             Record::Entries { txn, block } => {
                 let open = self.open.get_mut(&txn)?;
                 open.restore(block, now.wall_ms);
                 self.unstable.insert(open.first?, txn);
             }
             Record::Acks { txn, number, cursor, acks } => {
+                let cursor = find_cursor(&cursor, ledger)?;
                 let open = self.open.get_mut(&txn)?;
                 open.next_acks = open.next_acks.max(number + 1);
                 acks.into_iter().for_each(|ack| drop(self.acks.insert(txn, cursor, ack)));
@@ -78,6 +80,13 @@ impl Participant {
         let is_own = |open: &Open| open.after.is_some_and(|after| entry.position > after);
         let txn = StoredHead::txn_of(&entry.data.head).filter(|txn| self.open.get(txn).is_some_and(is_own));
         self.track(entry.position, entry.data.len() as u64, txn, wall_ms);
+    }
+}
+
+fn find_cursor(cursor: &CursorRef, ledger: &ManagedLedger) -> Option<CursorId> {
+    match cursor {
+        CursorRef::Id(id) => ledger.cursor(*id).map(|_| *id),
+        CursorRef::Name(name) => ledger.cursors().durable_named(name),
     }
 }
 

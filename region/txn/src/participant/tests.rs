@@ -82,7 +82,7 @@ impl Rig {
         let cursor = self.log.log.cursor(self.cursor).unwrap();
         let acked = |at| Remaining::in_cursor(cursor, at);
         let reply = Some((CONSUMER, position.entry.0.cast_unsigned()));
-        self.own.acknowledge(txn, self.cursor, vec![ack], acked, reply).map_err(|error| error.0)
+        self.own.acknowledge(txn, (self.cursor, "s"), vec![ack], acked, reply).map_err(|error| error.0)
     }
 
     fn settle(&mut self) {

@@ -127,6 +127,7 @@ impl Fixture {
             has_zone_reads: self.has_zone_reads,
         };
         NodeList {
+            has_txn_log: false,
             request_id,
             region: RegionId(1),
             own_region: RegionId(1),

@@ -10,7 +10,7 @@
 //! **Out of scope**  Links that wait for an operator: they count as passed, except for a catch-up, and `geo check` reports them.
 
 use super::UNREQUESTED_MAX;
-use crate::broker_message::barrier::{BarrierRound, Scope};
+use crate::broker_message::barrier::{BarrierRound, Scope, Stage};
 use crate::router::TopicRouter;
 use base::{Domain, Mono, NamespaceName, NodeId, Position, TenantName, TopicName, earliest};
 use membership::Owner;
@@ -43,8 +43,8 @@ struct Scan {
     request: BarrierRound,
     /// Where the scan continues among the candidates; `None` once it has seen all.
     from: Option<Bound<TopicName>>,
-    /// The topics that the region lacks entries of, each with its end once it is loaded.
-    behind: Vec<(TopicName, Option<Position>)>,
+    /// The topics that the region lacks entries of, each with its end and the time when it was first seen loaded.
+    behind: Vec<(TopicName, Option<(Position, Mono)>)>,
     /// The topic that it last tried to load, and when it may try that one again.
     loading: Option<(TopicName, Mono)>,
     stalled_at: Option<Mono>,
@@ -192,15 +192,18 @@ impl Scan {
 }
 
 /// Whether this shard need not wait for the topic any more. `end` is set when it is first seen loaded.
-fn is_passed(name: &TopicName, end: &mut Option<Position>, scope: &Scope, router: &TopicRouter<'_>) -> bool {
+fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope, router: &TopicRouter<'_>) -> bool {
     let region = &scope.region;
     let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
     if let Some(path) = topic.filter(|topic| topic.is_ready()).map(|topic| &topic.path) {
         // Otherwise a standby would stay barred for as long as one transaction follows the other.
-        let skips_open = scope.is_catch_up && router.core.is_barred(name.namespace(), region);
-        let end = *end.get_or_insert_with(|| {
-            if skips_open { path.log.last_stable_entry() } else { path.log.chain().last_confirmed() }
+        let skips_open =
+            scope.is_catch_up && router.core.is_barred(name.namespace(), region) && path.log.copy_role().is_none();
+        let (end, seen_at) = *end.get_or_insert_with(|| {
+            let last = if skips_open { path.log.last_stable_entry() } else { path.log.chain().last_confirmed() };
+            (last, router.now.mono)
         });
+        let progress_at = (scope.before == Stage::RedoCursor && !name.is_txn_log()).then_some(seen_at);
         if scope.is_catch_up && may_lack_data(region, router.core, path) {
             return false;
         }
@@ -208,7 +211,7 @@ fn is_passed(name: &TopicName, end: &mut Option<Position>, scope: &Scope, router
         return if links.waits_for_operator(region) {
             !scope.is_catch_up
         } else {
-            links.has_sent(region, end, &path.log)
+            links.has_sent(region, end, &path.log) && path.replication.passes_barrier(region, progress_at, &path.log)
         };
     }
     let core = &router.core;

@@ -184,7 +184,7 @@ impl Standbys {
                         // A connection is noticed as lost only later, and an idle namespace passes every barrier.
                         let responds = holder.answered(region).is_some_and(|at| now.since(at) <= claim.timeout() / 2);
                         if responds {
-                            env.barriers.request_catch_up(namespace, region, now);
+                            env.barriers.request_catch_up(namespace, region, now, env.core);
                         }
                     }
                 }
@@ -244,7 +244,7 @@ impl Standbys {
 
         for (index, (namespace, claim)) in remaining.take(COMPARISONS_MAX).enumerate() {
             for region in claim.eligible().filter(|region| env.core.is_region_up(region)) {
-                env.barriers.request_catch_up(namespace, region, env.now.mono);
+                env.barriers.request_catch_up(namespace, region, env.now.mono, env.core);
             }
             // After a page that is not full, the next tick starts from the first namespace.
             if index + 1 == COMPARISONS_MAX {

@@ -3,13 +3,14 @@
 use super::update::Update;
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::own_cursor::is_own_cursor;
 use crate::replication::links::send;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::make_subscription;
 use api::client::Durability;
 use base::{RegionName, SubscriptionName};
 use link::copy::channel::{ChannelReceiver, Chunk, MessageEnd};
-use managed::{CursorError, Imported};
+use managed::{Cursor, CursorError, Imported};
 use std::collections::VecDeque;
 use subscription::env::SubId;
 use wire::region::RegionFrame;
@@ -22,6 +23,8 @@ struct Attempt {
     channel: ChannelReceiver,
     /// The updates that are being written, each with the context of its write.
     storing: VecDeque<(u64, MessageEnd)>,
+    /// The last one that the log has stored, until the topic's record is stored too.
+    stored: Option<MessageEnd>,
 }
 
 impl Attempt {
@@ -47,7 +50,7 @@ impl Receiving {
     pub(crate) fn begin(&mut self, primary: &RegionName, link: u64) {
         if self.0.as_ref().is_none_or(|attempt| attempt.link != link) {
             let channel = ChannelReceiver::default();
-            self.0 = Some(Attempt { primary: primary.clone(), link, channel, storing: VecDeque::new() });
+            self.0 = Some(Attempt { primary: primary.clone(), link, channel, storing: VecDeque::new(), stored: None });
         }
     }
 
@@ -81,21 +84,33 @@ impl Receiving {
         }
         let required = header.announced.into_iter().map(super::update::Announcement::into_cursor).collect();
         let changes = Some(&cursors[..]).filter(|changes| !changes.is_empty());
-        let (ctx, imported) = match log.import_progress(env.now, header.view, changes, required) {
+        let (ctx, imported) = match log.import_progress(env.now, header.view, changes, required, &header.other_logs) {
             Ok(started) => started,
             Err(CursorError::Busy { .. }) => return Ok(Followed::default()), // The primary repeats the chunk.
             Err(error) => return Err(error.to_string()),
         };
         attempt.storing.push_back((ctx, attempt.channel.accept()));
 
+        if header.identity.is_some_and(|identity| identity.get() != log.record().identity()) {
+            log.update_record(env, |record| record.identity = header.identity);
+        }
+
         let needs_checkpoint = !producers.is_empty() && log.adopt_producer_state(&producers);
         Ok(Followed { subscriptions: follow_cursors(&imported, log, subs, env), needs_checkpoint })
     }
 
     /// The write with this context is durable.
-    pub(crate) fn handle_stored(&mut self, ctx: u64, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_stored(&mut self, ctx: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let Some(attempt) = &mut self.0 else { return };
         if let Some((_, message)) = attempt.storing.pop_front_if(|(awaited, _)| *awaited == ctx) {
+            attempt.stored = Some(message);
+            self.confirm_stored(log, env);
+        }
+    }
+
+    pub(crate) fn confirm_stored(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(attempt) = &mut self.0 else { return };
+        if let Some(message) = attempt.stored.take_if(|_| log.is_record_stored()) {
             attempt.channel.record_stored(message);
             attempt.confirm(env);
         }
@@ -117,7 +132,8 @@ fn follow_cursors(
 
     let mut followed = Vec::new();
     for cursor in &imported.created {
-        let name = log.ledger().cursor(*cursor).and_then(|cursor| SubscriptionName::parse(cursor.name()).ok());
+        let name = log.ledger().cursor(*cursor).map(Cursor::name).filter(|name| !is_own_cursor(log.name(), name));
+        let name = name.and_then(|name| SubscriptionName::parse(name).ok());
         let Some(name) = name else { continue };
         // A reader's subscription may have that name.
         if let Some(id) = subs.by_name.get(&name).copied() {

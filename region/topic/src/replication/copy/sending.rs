@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  an update is sent only when the standby has everything that the tenant's topics had stored when it was taken.
 //! - I2  a standby has a subscription before any entry that was published after its creation. The announcement needs no barrier.
+//! - I3  a barrier passes the topic only when the standby has its identity and all announcements.
 //!
 //! **Tests**  `region/broker/src/topic_tests/copies.rs` checks I1 and I2.
 
@@ -17,7 +18,10 @@ use base::{Mono, RegionId, RegionName, earliest};
 use context::outbox::{BARRIER_RETRY_INTERVAL, Progress, next_ticket};
 use link::copy::channel::{ChannelSender, Confirmation, MessageEnd};
 use managed::CursorId;
+use std::collections::VecDeque;
+use std::num::NonZeroU64;
 use std::time::Duration;
+use txn::participant::other_logs;
 use wire::region::RegionFrame;
 
 /// The least time between two updates. Each costs the standby a write.
@@ -44,8 +48,16 @@ struct Standby {
     channel: ChannelSender,
     /// The cursors before this one are announced.
     next_cursor: CursorId,
+    /// The number of other transaction logs that are announced.
+    other_logs: usize,
     /// Entries wait until it is stored (I2).
     announcement: MessageEnd,
+    /// The message with the topic's identity (I3).
+    introduction: MessageEnd,
+    /// The updates that are sent and not stored, each with the time at which it was taken.
+    unconfirmed: VecDeque<(MessageEnd, Mono)>,
+    /// That time of the last stored one.
+    confirmed_at: Option<Mono>,
     /// As of the last update; `None` before the snapshot.
     state: Option<PrimaryState>,
     held: Option<Box<Held>>,
@@ -101,6 +113,10 @@ impl Standbys {
         let Some(standby) = self.named(from).filter(|standby| standby.link == link) else { return false };
         let was_stored = standby.channel.is_stored(standby.announcement);
         standby.channel.handle_confirmation(confirmation);
+        while let Some((_, taken_at)) = standby.unconfirmed.pop_front_if(|(end, _)| standby.channel.is_stored(*end)) {
+            standby.confirmed_at = Some(taken_at);
+        }
+        base::release_if_empty(&mut standby.unconfirmed);
         !was_stored && standby.channel.is_stored(standby.announcement)
     }
 
@@ -114,7 +130,14 @@ impl Standbys {
     /// Whether a standby has stored all progress so far.
     pub(crate) fn is_confirmed_by(&self, region: &RegionName, log: &TopicLog) -> bool {
         let standby = self.all.iter().find(|standby| standby.region == *region);
-        standby.is_some_and(|standby| standby.held.is_none() && standby.channel.is_idle() && !standby.has_changes(log))
+        standby.is_some_and(|standby| standby.is_confirmed(log))
+    }
+
+    /// Whether a barrier may pass (I3). With `progress_at`, the standby must also have the progress of that time.
+    pub(crate) fn passes_barrier(&self, region: &RegionName, progress_at: Option<Mono>, log: &TopicLog) -> bool {
+        let Some(standby) = self.all.iter().find(|standby| standby.region == *region) else { return false };
+        let has_progress = progress_at.is_none() || standby.confirmed_at > progress_at || standby.is_confirmed(log);
+        has_progress && standby.channel.is_stored(standby.announcement.max(standby.introduction))
     }
 
     /// The standbys for whose barrier an update waits, and since when.
@@ -146,19 +169,26 @@ impl Standbys {
             let Some(number) = env.core.region_number(region) else { continue };
             log.open_feed(number);
             self.all.reserve_exact(1);
-            self.all.push(Standby::new(region.clone(), number, link));
+            self.all.push(Standby::new(region.clone(), number, link, log));
         }
     }
 }
 
 impl Standby {
-    fn new(region: RegionName, number: RegionId, link: u64) -> Self {
+    fn new(region: RegionName, number: RegionId, link: u64, log: &TopicLog) -> Self {
+        let mut channel = ChannelSender::default();
+        let header = Header { identity: NonZeroU64::new(log.record().identity()), ..Header::default() };
+        let introduction = channel.push(Update { header, ..Update::default() }.encode());
         Self {
             region,
             number,
             link,
-            channel: ChannelSender::default(),
+            channel,
             next_cursor: CursorId(0),
+            other_logs: 0,
+            introduction,
+            unconfirmed: VecDeque::new(),
+            confirmed_at: None,
             announcement: MessageEnd::default(),
             state: None,
             held: None,
@@ -170,11 +200,18 @@ impl Standby {
     /// I2
     fn announce(&mut self, log: &TopicLog) {
         let first = std::mem::replace(&mut self.next_cursor, log.ledger().cursors().next_id());
-        let announced = announcements(first, log);
-        if !announced.is_empty() {
-            let update = Update { header: Header { view: None, announced }, ..Update::default() };
-            self.announcement = self.channel.push(update.encode());
+        let mut header = Header { announced: announcements(first, log), ..Header::default() };
+        if other_logs(log.ledger()).nth(self.other_logs).is_some() {
+            header.other_logs = other_logs(log.ledger()).collect();
+            self.other_logs = header.other_logs.len();
         }
+        if !header.announced.is_empty() || !header.other_logs.is_empty() {
+            self.announcement = self.channel.push(Update { header, ..Update::default() }.encode());
+        }
+    }
+
+    fn is_confirmed(&self, log: &TopicLog) -> bool {
+        self.held.is_none() && self.channel.is_idle() && !self.has_changes(log)
     }
 
     fn has_changes(&self, log: &TopicLog) -> bool {
@@ -183,7 +220,9 @@ impl Standby {
 
     /// Takes the changes so far, if it is time for an update. True if it has.
     fn take_update(&mut self, now: Mono, log: &mut TopicLog) -> bool {
-        let is_wanted = self.held.is_none() && self.channel.has_room() && self.has_changes(log);
+        // Before the redo, the progress may be older than what the standby's cursor of the transaction log has passed.
+        let is_wanted =
+            self.held.is_none() && self.channel.has_room() && !log.awaits_commits() && self.has_changes(log);
         self.is_delayed = is_wanted && now < self.update_after;
         if !is_wanted || self.is_delayed {
             return false;
@@ -192,7 +231,7 @@ impl Standby {
         let view = log.own_view();
         let is_first = self.state.replace(view.state).is_none();
         let update = Update {
-            header: Header { view: Some(view), announced: Vec::new() },
+            header: Header { view: Some(view), ..Header::default() },
             cursors: log.take_progress(self.number).unwrap_or_default(),
             producers: is_first.then(|| log.producer_state()).flatten().unwrap_or_default(),
         };
@@ -207,7 +246,8 @@ impl Standby {
             return;
         };
         held.request_at = Some(env.now.mono + BARRIER_RETRY_INTERVAL);
-        env.out.request_barrier(log.name(), &self.region, Progress::Acks, held.ticket);
+        let progress = if log.name().is_txn_log() { Progress::RedoCursor } else { Progress::Acks };
+        env.out.request_barrier(log.name(), &self.region, progress, held.ticket);
     }
 
     /// I1
@@ -219,7 +259,7 @@ impl Standby {
         let Some(mut held) = self.held.take_if(is_released) else { return };
         // The update may delete a subscription that has been created again since (I2).
         held.update.header.announced = announcements(held.next_cursor, log);
-        self.channel.push(held.update.encode());
+        self.unconfirmed.push_back((self.channel.push(held.update.encode()), held.since));
     }
 }
 

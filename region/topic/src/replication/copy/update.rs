@@ -3,11 +3,12 @@
 
 use crate::log::copy::PrimaryView;
 use api::properties::CREATED_AFTER;
-use base::{Position, varint};
+use base::{NamespaceName, Position, varint};
 use bytes::Bytes;
 use managed::{Cursor, RequiredCursor};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 
 #[derive(Debug, Default)]
 pub(super) struct Update {
@@ -26,6 +27,12 @@ pub(super) struct Header {
     pub(super) view: Option<PrimaryView>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) announced: Vec<Announcement>,
+    /// The other namespaces whose transaction logs have used the topic. They are announced like subscriptions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) other_logs: Vec<NamespaceName>,
+    /// The topic's identity, in the first message of an attempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) identity: Option<NonZeroU64>,
 }
 
 /// A subscription as it was created, which says nothing about what has been processed.
