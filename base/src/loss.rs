@@ -15,6 +15,7 @@ pub enum LossKind {
     KeyIndex,
     DelayIndex,
     DelayEdits,
+    LateMessages,
 }
 
 /// Consecutive entries of one ledger that are lost.
@@ -79,6 +80,7 @@ impl fmt::Display for Loss {
             LossKind::KeyIndex => "the index of keys, which is rebuilt",
             LossKind::DelayIndex => "the index of delayed messages, which is rebuilt",
             LossKind::DelayEdits => "all cancellations and new times of delayed messages",
+            LossKind::LateMessages => "all late messages that this region had set aside",
         };
         write!(f, "{subject} (ledger {} from entry {})", self.ledger, self.first_entry)
     }

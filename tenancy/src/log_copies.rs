@@ -32,12 +32,19 @@ pub struct LogCopies {
     pub failover: Tenure,
     /// The same for the last one whose new primary may have lacked something that a client had seen.
     pub lossy_failover: Tenure,
+    /// No late message is published before an operator asks for it.
+    pub holds_late_messages: bool,
 }
 
 impl LogCopies {
     /// For a namespace that is in this term.
     pub fn new(term: u64) -> Self {
         Self { first_term: term, ..Self::default() }
+    }
+
+    /// Whether there were failovers after this tenure, and none has lost anything that a client had seen.
+    pub fn is_lossless_since(self, tenure: Tenure) -> bool {
+        self.failover > tenure && self.lossy_failover <= tenure
     }
 
     /// After a failover from a record of term `before` to `term`.

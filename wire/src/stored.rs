@@ -9,7 +9,7 @@
 //!
 //! Version 2 appends a [`HeadExtension`]: a u64, and a producer's name up to the end. With a name, the number is the highest sequence
 //! id of a [`DedupKey`]. That is written only if the message metadata disagrees with the SEND command, which no Pulsar client does.
-//! Without a name, the number is an origin offset. Binaries that know only version 1 reject the head by its version number.
+//! Without a name, the number is an origin offset. A late message has the number 0, the byte `ff` and a [`LateOrigin`]. Binaries that know only version 1 reject the head by its version number.
 //!
 //! Versions 3 and 4 are versions 1 and 2 with the entry's transaction, as u64 coordinator and u64 sequence, before any
 //! extension. They are never sent to another region.
@@ -92,6 +92,31 @@ pub struct DedupKey<'a> {
     pub producer: &'a str,
 }
 
+/// Where a late message was first stored (ADR 0065).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LateOrigin {
+    /// No position between this one and `position` has a message that could be published late.
+    pub previous: Position,
+    pub position: Position,
+}
+
+impl LateOrigin {
+    pub fn write(self, out: &mut impl BufMut) {
+        for position in [self.previous, self.position] {
+            out.put_u64(position.ledger.0);
+            out.put_i64(position.entry.0);
+        }
+    }
+
+    pub fn read(bytes: &mut impl Buf) -> Option<Self> {
+        let mut position = || Some(Position::new(LedgerId(bytes.try_get_u64().ok()?), bytes.try_get_i64().ok()?));
+        Some(Self { previous: position()?, position: position()? })
+    }
+}
+
+/// No UTF-8 name begins with it.
+const LATE_MARKER: u8 = 0xff;
+
 /// The optional last part of a head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HeadExtension<'a> {
@@ -99,6 +124,7 @@ pub enum HeadExtension<'a> {
     DedupKey(DedupKey<'a>),
     /// For a replicated entry: the offset of its first message in its origin region.
     OriginOffset(u64),
+    Late(LateOrigin),
 }
 
 impl<'a> HeadExtension<'a> {
@@ -109,6 +135,11 @@ impl<'a> HeadExtension<'a> {
                 out.put_slice(key.producer.as_bytes());
             }
             Self::OriginOffset(offset) => out.put_u64(offset),
+            Self::Late(origin) => {
+                out.put_u64(0);
+                out.put_u8(LATE_MARKER);
+                origin.write(out);
+            }
         }
     }
 
@@ -116,6 +147,11 @@ impl<'a> HeadExtension<'a> {
         let number = bytes.try_get_u64().map_err(|_| StoredError::Truncated)?;
         if bytes.is_empty() {
             return Ok(Self::OriginOffset(number));
+        }
+        if let [LATE_MARKER, origin @ ..] = bytes
+            && let Some(origin) = LateOrigin::read(&mut &*origin)
+        {
+            return Ok(Self::Late(origin));
         }
         let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::InvalidProducerName)?;
         Ok(Self::DedupKey(DedupKey { highest_sequence_id: number, producer }))
@@ -208,6 +244,13 @@ impl StoredHead {
         let mut rest = rest;
         Self::read(&mut rest).ok()?;
         read_txn(&mut rest).ok()
+    }
+
+    /// The origin that the encoded head of a late message names.
+    pub fn late_origin_of(head: &[u8]) -> Option<LateOrigin> {
+        let [VERSION_EXTENDED, ..] = head else { return None };
+        let Ok((_, Some(HeadExtension::Late(origin)))) = Self::decode_extended(head) else { return None };
+        Some(origin)
     }
 
     fn write(&self, version: u8, out: &mut impl BufMut) {

@@ -247,6 +247,8 @@ pub enum TopicOp {
     Drain,
     /// The last entry received from each other region.
     Heard,
+    /// On the late messages that this region holds.
+    Late(crate::late::LateOp),
     /// Rejects all further messages; replies with the last position.
     Terminate,
     /// Starts a compaction.
@@ -330,6 +332,7 @@ pub enum AdminReply {
     Acked(Box<AckCheckResponse>),
     Drain(Box<TopicDrain>),
     Heard(Vec<OriginWatermark>),
+    Late(Box<crate::late::LateStatus>),
     Failed(AdminFailure),
     Compaction(RunState),
     Dispatching(Box<DispatchStatus>),

@@ -21,6 +21,7 @@ pub mod io;
 pub mod job;
 pub mod key_lookup;
 pub mod lag;
+pub mod late;
 pub mod leader_epoch;
 pub mod log_command;
 pub mod message_size;

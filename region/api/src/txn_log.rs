@@ -97,6 +97,8 @@ pub enum DelegatedReply {
 pub enum Pass {
     /// In the primary, after the failover that began this tenure.
     Redo(Tenure),
+    /// In a standby, over the records that the primary lacks since that failover.
+    Late(Tenure),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -32,6 +32,7 @@ mod offset_sync;
 mod offsets;
 mod persistent;
 pub mod publishing;
+mod rejoin;
 pub mod replication;
 pub mod settings;
 pub mod stats;

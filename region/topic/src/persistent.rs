@@ -21,6 +21,7 @@ mod inputs;
 mod kafka_admin;
 mod open;
 mod policies;
+mod rejoin;
 mod settle;
 mod store_outage;
 mod txn_log;
@@ -54,6 +55,7 @@ pub struct Topic {
     offsets: crate::offsets::OffsetQueries,
     offset_sync: crate::offset_sync::OffsetSync,
     mirror: crate::mirror::Mirror,
+    rejoin: base::lazy_box::LazyBox<crate::rejoin::Rejoin>,
     pub account: Box<Account>,
     memory: tenancy::accounts::Charge,
     pub(crate) checkpointing: Checkpointing,

@@ -148,6 +148,24 @@ impl Publishing {
         Ok(true)
     }
 
+    /// Appends an entry from the tail of a former primary's log. After an error the caller must abort the topic.
+    pub(crate) fn append_late(
+        &mut self,
+        data: EntryData,
+        origin: wire::stored::LateOrigin,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), String> {
+        let view = EntryView::of(&data).map_err(|error| error.to_string())?;
+        index_if_delayed(&view, log, env);
+        let sequence = self.track_replicated(&view, &data.body, log);
+        if let Some(batch) = entry::kafka::sequence_of(view.format, &data.body) {
+            log.reserve_late_kafka_sequence(batch);
+        }
+        let entry = NewEntry::new(data.body, &view, Provenance::Late(origin), sequence, None, log, env.core);
+        self.queue.append(Source::Internal, entry, log, env)
+    }
+
     fn count_publish(
         &mut self,
         key: ProducerKey,

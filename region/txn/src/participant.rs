@@ -31,7 +31,7 @@ mod replicated;
 mod tests;
 
 pub use acks::{PendingAcks, Remaining, TxnAck, intersect};
-pub use copied::{hides_entries_up_to, is_txn_record, open_after};
+pub use copied::{hides_entries_up_to, is_open_in, is_txn_record, open_after};
 pub use journal::Notice;
 pub use positions::{PositionSet, Run};
 pub use preparation::{is_other_log_key, other_log_record, other_logs};

@@ -10,6 +10,7 @@ use api::txn_log::{Committed, Part};
 use base::{TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 use table::{Change, CorruptEntry, Table};
+use tenancy::FunctionTopic;
 
 const KEY: &[u8] = b"r";
 
@@ -28,6 +29,11 @@ pub(crate) fn write(table: &mut Table, txn: TxnId, parts: impl Iterator<Item = (
         table.write(&[Change::Put(KEY, &value), Change::Remove(KEY)]);
     }
     table.join_next_write();
+}
+
+/// A source stores its position in the state of its function, and reads its input again from there.
+fn has_positions(topic: &TopicName) -> bool {
+    matches!(FunctionTopic::of(topic), Some(FunctionTopic::State(_)))
 }
 
 /// Finds the records in consecutive entries of the table.
@@ -50,7 +56,7 @@ impl RedoReader {
                 Row::Part(txn, topic, part) => self.parts.push((txn, topic, part)),
                 Row::Marker(txn) => {
                     self.parts.retain(|(own, ..)| *own == txn);
-                    let has_input = self.parts.iter().any(|(_, _, part)| part.has_input());
+                    let has_input = self.parts.iter().any(|(_, topic, part)| part.has_input() || has_positions(topic));
                     let parts = self.parts.drain(..);
                     found.extend(parts.map(|(_, topic, part)| (topic, Committed { txn, has_input, part })));
                 }

@@ -236,7 +236,7 @@ pub fn only_live(data: EntryData, live: &[i64]) -> Result<EntryData, EntryError>
 
 /// Builds a part of `whole`, with its origin.
 fn finish_part(part: Builder, whole: &[u8], is_compressed: bool) -> Bytes {
-    let part = if is_compressed { part.finish_compressed() } else { part.finish(None) };
+    let part = if is_compressed { part.finish_compressed(None) } else { part.finish(None) };
     RestoredOrigin::of(whole).map(|origin| origin.stamp(&part)).unwrap_or(part)
 }
 

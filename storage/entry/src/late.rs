@@ -1,7 +1,7 @@
 //! Marks the messages of an entry that a lost region has sent after a failover.
 
 use crate::compression::{DECOMPRESSED_BYTES_MAX, compress, decompress};
-use crate::kafka::RestoredOrigin;
+use crate::kafka::{ProducerSequence, RestoredOrigin, sequence_of};
 use crate::record_batch::Batch;
 use base::{EntryData, RegionId};
 use bytes::Bytes;
@@ -37,6 +37,20 @@ pub fn copy(data: &EntryData, origin: (RegionId, &str), message_bytes_max: usize
 
 /// A stored entry with marked messages; `None` if it cannot be decoded. Adds the bytes that were decompressed to `cost`.
 pub fn mark(data: &EntryData, region: &str, cost: &mut usize) -> Option<EntryData> {
+    mark_batch(data, region, None, cost)
+}
+
+/// Like [`mark`], but a Kafka batch keeps its producer's sequence, so that the log recognizes a retry.
+pub fn mark_to_store(data: &EntryData, region: &str, cost: &mut usize) -> Option<EntryData> {
+    mark_batch(data, region, sequence_of(EntryFormat::of_head(&data.head), &data.body), cost)
+}
+
+fn mark_batch(
+    data: &EntryData,
+    region: &str,
+    sequence: Option<ProducerSequence>,
+    cost: &mut usize,
+) -> Option<EntryData> {
     if EntryFormat::of_head(&data.head) != EntryFormat::Kafka {
         let body = mark_pulsar(crate::try_to_pulsar(data)?.as_ref(), region, cost)?;
         return Some(EntryData::new(crate::with_format(&data.head, EntryFormat::Pulsar), body));
@@ -52,7 +66,7 @@ pub fn mark(data: &EntryData, region: &str, cost: &mut usize) -> Option<EntryDat
     visited.ok()?;
     Some(EntryData::new(
         data.head.clone(),
-        if batch.is_compressed() { marked.finish_compressed() } else { marked.finish(None) },
+        if batch.is_compressed() { marked.finish_compressed(sequence) } else { marked.finish(sequence) },
     ))
 }
 

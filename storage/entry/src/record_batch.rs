@@ -312,10 +312,10 @@ impl Builder {
     }
 
     /// The batch compressed with gzip, which every client can read.
-    pub(crate) fn finish_compressed(self) -> Bytes {
+    pub(crate) fn finish_compressed(self, sequence: Option<ProducerSequence>) -> Bytes {
         match codec::gzip(&self.records) {
-            Some(records) => self.encode(codec::GZIP, &records, None),
-            None => self.finish(None),
+            Some(records) => self.encode(codec::GZIP, &records, sequence),
+            None => self.finish(sequence),
         }
     }
 

@@ -35,7 +35,7 @@ mod tests;
 pub use engine::{Engine, Event, LOOKUP_TIMEOUT, LOOKUPS_MAX};
 pub use host::{Completion, Error, Host, Output, Ticket, Work, whole_entries};
 pub use lookup::{Found, LookupError};
-pub use message::{Unreadable, Value, only_live};
+pub use message::{Unreadable, Value, keys_of, only_live, only_messages};
 pub use plan::{Expiry, RunPlan, Scope};
 pub use resolve::{GRACE_MS, KeyRules};
 pub use row::Seed;

@@ -82,6 +82,7 @@ pub use progress::import::{Imported, ProgressImport, RequiredCursor};
 pub use progress::{ProgressRule, ProgressSide};
 pub use read_path::ReadPath;
 pub use record::attached::{AttachedLedger, AttachedSet, SetName};
+pub use record::cut::Cut;
 pub use record::losses::{LOSSES_PREFIX, LossSummary, index_after_ledger};
 pub use record::offloaded::Offloaded;
 pub use record::pages::{PAGES_PREFIX, log_of_page, pages_prefix};

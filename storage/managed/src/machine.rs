@@ -69,6 +69,8 @@ pub struct ManagedLedger {
     attachments: Option<Box<Attachments>>,
     /// `None` until the log has a rule or a request.
     offloading: Option<Box<Offloading>>,
+    /// The last step of closing.
+    cut: Option<Box<crate::Cut>>,
 }
 
 impl ManagedLedger {
@@ -99,6 +101,7 @@ impl ManagedLedger {
             deletions: LedgerDeletions::default(),
             attachments: None,
             offloading: None,
+            cut: None,
         }
     }
 

@@ -14,6 +14,7 @@
 
 pub(crate) mod addresses;
 pub(crate) mod attached;
+pub(crate) mod cut;
 pub(crate) mod losses;
 pub(crate) mod offloaded;
 pub(crate) mod pages;
@@ -340,7 +341,7 @@ impl ManagedRecord {
 
     pub(crate) fn encode(&self) -> Bytes {
         let starts = Starts::pack(&self.ledgers);
-        if self.addresses.is_some() {
+        if self.addresses.is_some() || self.attached(SetName::Tail).is_some() {
             let pages = self.pages.as_ref();
             let record = WithFormat { required_format: 21, epoch: ADDRESSES_NOTICE, pages, record: self }; // I7
             return encode_json(&WithStarts { record, starts });

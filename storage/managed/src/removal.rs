@@ -36,6 +36,7 @@ impl Removal {
             }
             Change::Remove => std::mem::take(&mut self.to_delete),
             Change::Trim { .. } | Change::Free { .. } => trimmer.finish(),
+            Change::Cut { removed, .. } => removed,
             Change::TakeOver
             | Change::Attached(_)
             | Change::Offload(_)

@@ -273,12 +273,7 @@ fn targets(record: &ManagedRecord) -> impl Iterator<Item = Target> {
     let following = record.all_ledgers().skip(1).map(Some).chain([None]);
     let cursors = record.cursor_ledger.map(|ledger| on_bookies(ledger, LossKind::Cursors));
     let attached = SetName::ALL.into_iter().flat_map(move |name| {
-        let kind = match name {
-            SetName::Compacted => LossKind::CompactedLog,
-            SetName::Keys => LossKind::KeyIndex,
-            SetName::Delay => LossKind::DelayIndex,
-            SetName::DelayEdits => LossKind::DelayEdits,
-        };
+        let kind = name.loss_kind();
         record.attached(name).into_iter().flat_map(|set| &set.ledgers).map(move |ledger| on_bookies(ledger.id, kind))
     });
     record.all_ledgers().zip(following).map(of_messages).chain(cursors).chain(attached)

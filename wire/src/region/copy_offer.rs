@@ -11,12 +11,20 @@ pub struct CopyOffer {
     pub primary: RegionId,
     /// From the primary: the last position of each earlier tenure in its log, in ascending order.
     pub ends: Vec<Position>,
+    /// From the primary: recent failovers, each with the position after which it may have aborted transactions.
+    pub inherited: Vec<(Tenure, Position)>,
 }
 
 impl CopyOffer {
     pub(super) fn put(&self, writer: &mut FrameWriter<'_>) {
         writer.put_u16(self.tenure.0);
         writer.put_u8(self.primary.0);
+        let count = u8::try_from(self.inherited.len()).unwrap_or(u8::MAX);
+        writer.put_u8(count);
+        for (failover, after) in &self.inherited[..count.into()] {
+            writer.put_u16(failover.0);
+            writer.put_position(*after);
+        }
         self.ends.iter().for_each(|end| writer.put_position(*end));
     }
 
@@ -24,10 +32,14 @@ impl CopyOffer {
     pub(super) fn take(fields: &mut Bytes) -> Result<Self, PeerFrameError> {
         let tenure = Tenure(fields.try_get_u16()?);
         let primary = RegionId(fields.try_get_u8()?);
+        let mut inherited = Vec::new();
+        for _ in 0..fields.try_get_u8()? {
+            inherited.push((Tenure(fields.try_get_u16()?), peer::take_position(fields)?));
+        }
         let mut ends = Vec::new();
         while fields.has_remaining() {
             ends.push(peer::take_position(fields)?);
         }
-        Ok(Self { tenure, primary, ends })
+        Ok(Self { tenure, primary, ends, inherited })
     }
 }

@@ -121,8 +121,9 @@ fn non_persistent() -> impl Strategy<Value = RegionFrame> {
 }
 
 fn copy_offer() -> impl Strategy<Value = Box<CopyOffer>> {
-    (any::<u16>(), any::<u8>(), vec(position(), 0..4)).prop_map(|(tenure, primary, ends)| {
-        Box::new(CopyOffer { tenure: base::Tenure(tenure), primary: RegionId(primary), ends })
+    let inherited = vec((any::<u16>().prop_map(base::Tenure), position()), 0..3);
+    (any::<u16>(), any::<u8>(), vec(position(), 0..4), inherited).prop_map(|(tenure, primary, ends, inherited)| {
+        Box::new(CopyOffer { tenure: base::Tenure(tenure), primary: RegionId(primary), ends, inherited })
     })
 }
 

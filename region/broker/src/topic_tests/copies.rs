@@ -1,5 +1,6 @@
 //! Tests of protected namespaces whose standbys are exact copies of the primary's logs.
 
+mod rejoin;
 mod transactions;
 
 use super::mirror::run;

@@ -36,11 +36,13 @@ impl DataPath {
             self.drop_link(&region, env);
         }
         for region in wanted {
-            match self.replication.links.out.get(&region) {
-                None => self.replication.links.create_link(region, &mut self.log, env),
-                // `links` I1: while the cursor is being created, its completion starts the sender.
-                Some(link) if link.sender.is_none() && link.creating.is_none() => self.start_sender(&region, env),
-                Some(_) => (),
+            let links = &mut self.replication.links;
+            if !links.out.contains_key(&region) {
+                links.create_link(region.clone(), &mut self.log, env);
+            }
+            // `links` I1: while the cursor is being created, its completion starts the sender.
+            if links.out.get(&region).is_some_and(|link| link.sender.is_none() && link.creating.is_none()) {
+                self.start_sender(&region, env);
             }
         }
         self.replication.links.reconcile_backfill(&mut self.log, env);

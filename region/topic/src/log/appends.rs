@@ -39,6 +39,9 @@ impl TopicLog {
             let last = self.ledger.chain().last_confirmed();
             if head.origin.is_some() { txns.begin_replicated_append(last) } else { txns.begin_append(txn, last) }
         }
+        if let Some(watched) = self.copy.as_mut().and_then(|copy| copy.watched_adds.as_mut()) {
+            watched.push(data.clone());
+        }
         self.ledger.append(now, ctx, data, cached, &mut self.ledger_fx)
     }
 
@@ -103,6 +106,10 @@ impl TopicLog {
 
     pub(crate) fn reserve_kafka_sequence(&mut self, sequence: ProducerSequence) {
         self.state.idempotence.or_default().push(sequence);
+    }
+
+    pub(crate) fn reserve_late_kafka_sequence(&mut self, sequence: ProducerSequence) {
+        self.state.idempotence.or_default().push_late(sequence);
     }
 
     /// Lets each of Kafka's idempotent producers continue once after a gap. `None`: the primary region did not come from a failover.

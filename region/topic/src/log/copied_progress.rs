@@ -52,9 +52,9 @@ impl TopicLog {
         Ok((ctx, imported))
     }
 
-    /// The state of producers that a standby cannot derive if it lacks the beginning of the log.
+    /// The state of producers and late messages that a standby cannot derive if it lacks the beginning of the log.
     pub(crate) fn producer_state(&self) -> Option<Bytes> {
-        (!self.state.dedup.is_empty() || self.state.has_idempotent_producers()).then(|| self.state.save())
+        self.state.needs_checkpoint().then(|| self.state.save())
     }
 
     /// In a standby: adds the producers that the primary knows better. True if that has changed anything.
@@ -64,7 +64,13 @@ impl TopicLog {
         let has_more_names = self.is_dedup_enabled() && self.state.dedup.adopt(primary.dedup);
         let ids = primary.idempotence.as_used().filter(|ids| !ids.is_empty());
         let has_more_ids = ids.is_some_and(|ids| self.state.idempotence.or_default().adopt(ids));
-        has_more_names || has_more_ids
+        let has_more_late = primary.late.as_used().is_some_and(|late| self.state.late.or_default().adopt(late));
+        has_more_names || has_more_ids || has_more_late
+    }
+
+    /// In a standby: whether the log's progress lacks the outcome of the transaction of an entry.
+    pub(crate) fn may_be_open(&self, txn: base::TxnId, entry: Position) -> bool {
+        entry > self.covered_end() || txn::participant::is_open_in(&self.ledger, txn)
     }
 
     /// The last step of a standby's replay. Its own transactions may be open, if it was the primary.

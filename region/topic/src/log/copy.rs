@@ -11,16 +11,16 @@
 
 use crate::TopicEnv;
 use crate::log::copied_entries::CopiedEntries;
-use crate::log::requests::Requester;
+use crate::log::requests::{Requester, Ticket};
 use crate::log::{COMPACTION_CURSOR, TopicLog, origin_offset};
 use crate::settings::CopyRole;
 use api::properties::REPLICATED;
-use base::{Now, Position, RegionId, Tenure};
+use base::{EntryData, Now, Position, RegionId, Tenure};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::primary::{Routing, is_served_everywhere};
 use link::copy::ends;
-use managed::{ProgressRule, ProgressSide, RecordChange, TrimHolder};
+use managed::{CursorError, ProgressRule, ProgressSide, RecordChange, TrimHolder};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -34,6 +34,9 @@ const PRIMARY_KEY: &[u8] = b"p";
 /// The tenure of the last failover whose transactions are recovered.
 const RECOVERED_KEY: &[u8] = b"h";
 
+/// A standby that has missed more failovers may publish a late transaction without its first entries.
+const INHERITED_MAX: usize = 64;
+
 /// Everything in the cursor ledger is copied, except what is listed here.
 const PROGRESS: ProgressRule = ProgressRule { has_cursor: is_copied_cursor, has_record: is_copied_record };
 
@@ -45,7 +48,8 @@ fn is_copied_cursor(name: &str, properties: &BTreeMap<String, String>) -> bool {
 
 /// Each region derives the index of times from its own log.
 fn is_copied_record(key: &[u8]) -> bool {
-    ![PRIMARY_KEY, super::time_index::PREFIX, super::time_rule::MARK].iter().any(|local| key.starts_with(local))
+    let local = [PRIMARY_KEY, super::tail::LATE_TXN_PREFIX, super::time_index::PREFIX, super::time_rule::MARK];
+    !local.iter().any(|local| key.starts_with(local))
 }
 
 /// The part of a topic's progress that the primary keeps outside its cursor ledger. A standby stores it as an owner record.
@@ -77,6 +81,19 @@ impl PrimaryView {
         self.state.first_open.map_or(self.end, Position::previous)
     }
 
+    /// Without anything after this position.
+    fn limited_to(self, last: Position) -> Self {
+        let state = PrimaryState {
+            trimmed: self.state.trimmed.min(last),
+            dropped: self.state.dropped.min(last),
+            truncated: self.state.truncated.filter(|truncated| *truncated <= last),
+            horizon: self.state.horizon.filter(|horizon| *horizon <= last),
+            first_open: self.state.first_open.filter(|first| *first <= last),
+            is_terminated: false,
+        };
+        Self { state, end: self.end.min(last), end_offset: self.end_offset }
+    }
+
     pub(crate) fn to_record(self) -> RecordChange {
         put(PRIMARY_KEY, &self)
     }
@@ -91,6 +108,8 @@ struct TenureStart {
     gaps: u64,
     /// Of the earlier tenures. The entries may be trimmed.
     ends: Vec<Position>,
+    /// See [`CopyOffer::inherited`].
+    inherited: Vec<(Tenure, Position)>,
 }
 
 fn put(key: &'static [u8], value: &impl Serialize) -> RecordChange {
@@ -104,6 +123,8 @@ pub(super) struct LogCopy {
     pub(super) entries: CopiedEntries,
     /// As of the last update that this region has had as a standby.
     pub(super) primary: Option<PrimaryView>,
+    /// While late messages are judged: the entries that were added since the last check.
+    pub(super) watched_adds: Option<Vec<EntryData>>,
 }
 
 impl TopicLog {
@@ -134,7 +155,8 @@ impl TopicLog {
     /// Called when the log begins to open.
     pub(super) fn take_copy_role(&mut self, env: &TopicEnv<'_>) {
         let Some(role) = CopyRole::of(&self.name, &self.settings.remote_regions, env.core) else { return };
-        self.copy = Some(Box::new(LogCopy { role, entries: CopiedEntries::default(), primary: None }));
+        self.copy =
+            Some(Box::new(LogCopy { role, entries: CopiedEntries::default(), primary: None, watched_adds: None }));
         self.ledger.context_mut().set_tenure(role.tenure);
         self.ledger.share_progress(if role.is_primary { ProgressSide::Source } else { ProgressSide::Copy }, PROGRESS);
         self.hold_trim(env.now, TrimHolder::Mirror, Position::EARLIEST); // I2
@@ -204,13 +226,19 @@ impl TopicLog {
         let before: Option<TenureStart> = self.decode_record(TENURE_KEY);
         if before.as_ref().is_none_or(|start| (start.tenure, start.primary) != (role.tenure, role.primary)) {
             let copies = env.core.log_copies(self.name.namespace()).unwrap_or_default();
-            let skipped = before.map_or(copies.closed_gaps, |start| start.gaps);
+            let skipped = before.as_ref().map_or(copies.closed_gaps, |start| start.gaps);
             end += copies.gaps.saturating_sub(skipped); // I3
+            let mut inherited = before.map(|start| start.inherited).unwrap_or_default();
+            if self.recovered_failover() < copies.failover {
+                inherited.extend(self.own_view().state.first_open.map(|first| (copies.failover, first.previous())));
+                inherited.drain(..inherited.len().saturating_sub(INHERITED_MAX));
+            }
             let start = TenureStart {
                 tenure: role.tenure,
                 primary: role.primary,
                 gaps: copies.gaps,
                 ends: self.earlier_ends(role),
+                inherited,
             };
             let changes = vec![put(TENURE_KEY, &start), origin_offset::store_end(end)];
             if self.write_owner_records(Requester::Log, env.now, changes).is_err() {
@@ -221,6 +249,31 @@ impl TopicLog {
             self.skip_to_offset(end);
         }
         true
+    }
+
+    /// After a cut: removes what the log's records say about the entries that it lacks.
+    pub(crate) fn limit_to_end(&mut self, now: Now) -> Result<Ticket, CursorError> {
+        let last = self.ledger.chain().last_stored();
+        let is_emptied = last == Position::EARLIEST;
+        let view = self.primary_view().filter(|_| !is_emptied).map(|view| view.limited_to(last));
+        let start = self.decode_record::<TenureStart>(TENURE_KEY).filter(|_| !is_emptied);
+        let start = start.map(|start| TenureStart { ends: self.tenure_ends(), ..start });
+        self.copy.iter_mut().for_each(|copy| copy.primary = view);
+
+        let remove = |key| RecordChange::Remove { prefix: Bytes::from_static(key) };
+        let changes = vec![
+            view.map_or_else(|| remove(PRIMARY_KEY), PrimaryView::to_record),
+            start.map_or_else(|| remove(TENURE_KEY), |start| put(TENURE_KEY, &start)),
+        ];
+        self.write_owner_records(Requester::Rejoin, now, changes)
+    }
+
+    pub(crate) fn watch_adds(&mut self, is_watched: bool) {
+        self.copy.iter_mut().for_each(|copy| copy.watched_adds = is_watched.then(Vec::new));
+    }
+
+    pub(crate) fn take_watched_adds(&mut self) -> Vec<EntryData> {
+        self.copy.as_mut().and_then(|copy| copy.watched_adds.as_mut()).map(std::mem::take).unwrap_or_default()
     }
 
     pub(crate) fn recovered_failover(&self) -> Tenure {
@@ -257,8 +310,8 @@ impl TopicLog {
     pub(crate) fn copy_offer(&self) -> Option<Box<CopyOffer>> {
         let role = self.copy_role()?;
         let start = self.decode_record::<TenureStart>(TENURE_KEY).filter(|_| role.is_primary);
-        let ends = start.map(|start| start.ends).unwrap_or_default();
-        Some(Box::new(CopyOffer { tenure: role.tenure, primary: role.primary, ends }))
+        let (ends, inherited) = start.map(|start| (start.ends, start.inherited)).unwrap_or_default();
+        Some(Box::new(CopyOffer { tenure: role.tenure, primary: role.primary, ends, inherited }))
     }
 
     /// The last position of each tenure, up to the log's end.

@@ -121,6 +121,11 @@ impl From<FailoverTerm> for u64 {
     }
 }
 
+fn is_after(known: Progress, batch: ProducerSequence) -> bool {
+    let is_ahead = batch.first.wrapping_sub(known.next) & SEQUENCE_MASK < HISTORY_MAX;
+    batch.epoch > known.epoch || (batch.epoch == known.epoch && is_ahead)
+}
+
 impl Idempotence {
     pub(crate) fn producer_count(&self) -> usize {
         self.stored.len()
@@ -206,6 +211,14 @@ impl Idempotence {
         }
     }
 
+    /// Like [`Self::push`], unless the producer of this late batch has continued.
+    pub(crate) fn push_late(&mut self, batch: ProducerSequence) {
+        let follows_pushed = self.pushed.get(&batch.producer_id).is_none_or(|pushed| is_after(*pushed, batch));
+        if follows_pushed && self.is_advanced_by(batch) {
+            self.push(batch);
+        }
+    }
+
     /// Records a replicated batch, unless it is a late one of a producer that has continued elsewhere.
     pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64) {
         if self.is_advanced_by(batch) {
@@ -263,10 +276,7 @@ impl Idempotence {
     }
 
     fn is_advanced_by(&self, batch: ProducerSequence) -> bool {
-        self.stored.get(&batch.producer_id).is_none_or(|Stored { progress: known, .. }| {
-            let is_ahead = batch.first.wrapping_sub(known.next) & SEQUENCE_MASK < HISTORY_MAX;
-            batch.epoch > known.epoch || (batch.epoch == known.epoch && is_ahead)
-        })
+        self.stored.get(&batch.producer_id).is_none_or(|stored| is_after(stored.progress, batch))
     }
 
     /// The first offset of a durable batch, if it is one of its producer's last ones.

@@ -91,6 +91,12 @@ impl TopicLog {
         self.update_record(env, |record| record.terminated = Some(Box::new(last)))
     }
 
+    /// In a standby whose primary is not terminated.
+    pub(crate) fn undo_termination(&mut self, env: &mut TopicEnv<'_>) {
+        self.terminated = None;
+        self.update_record(env, |record| record.terminated = None);
+    }
+
     pub(crate) fn handle_termination_stored(&mut self) {
         self.is_terminating = false;
     }

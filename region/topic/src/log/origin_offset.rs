@@ -68,7 +68,7 @@ pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
     }
     match extension? {
         HeadExtension::OriginOffset(offset) => Some(offset),
-        HeadExtension::DedupKey(_) => None,
+        HeadExtension::DedupKey(_) | HeadExtension::Late(_) => None,
     }
 }
 

@@ -85,6 +85,10 @@ enum ReplayMode {
 impl TopicLog {
     /// The log is open: restore the checkpoint, then replay what came after it.
     pub(crate) fn start_replay(&mut self, checkpoint: Option<Checkpoint>, env: &TopicEnv<'_>) -> ReplayProgress {
+        let last = self.ledger.chain().last_stored();
+        let is_cut_off =
+            checkpoint.as_ref().is_some_and(|saved| saved.position > last) && self.tail_state().cut.is_some();
+        let checkpoint = checkpoint.filter(|_| !is_cut_off);
         let had_checkpoint = checkpoint.is_some();
         if let Some(checkpoint) = checkpoint {
             match LogState::restore(env.core.options.region, checkpoint.position, &checkpoint.bytes) {
@@ -107,7 +111,7 @@ impl TopicLog {
         let all = had_checkpoint || needs_origins || self.is_dedup_enabled();
         let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
         let next = match mode {
-            ReplayMode::All if had_checkpoint || needs_origins => {
+            ReplayMode::All if !is_cut_off && (had_checkpoint || needs_origins) => {
                 self.ledger.chain().next(self.state.observed()) // I1
             }
             ReplayMode::All => self.replay_start_without_checkpoint(),

@@ -43,6 +43,7 @@ pub enum Requester {
     Offsets,
     Progress,
     Redo,
+    Rejoin,
     Replay,
     Stats,
     TimeSearch,

@@ -12,6 +12,7 @@
 
 use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
 use crate::log::idempotence::Idempotence;
+use crate::log::late_ranges::LateRanges;
 use crate::log::origin_offset;
 use crate::log::tombstones::Tombstones;
 use base::lazy_box::LazyBox;
@@ -26,7 +27,7 @@ use link::cursors::{OffsetMap, OriginIndex};
 use managed::{CHECKPOINT_BYTES_MAX, Chain, Entry, Restored, RestoredEnd};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use wire::stored::{HeadExtension, StoredHead};
+use wire::stored::{HeadExtension, LateOrigin, StoredHead};
 
 /// The newest durable entry, for last-message-id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +65,7 @@ pub struct LogState {
     pub tombstones: LazyBox<Tombstones>,
     /// When the last entry of each region was stored here; not saved.
     pub received_ms: LazyBox<BTreeMap<RegionId, u64>>,
+    pub(crate) late: LazyBox<LateRanges>,
     /// See [`super::TopicLog::undecided`].
     pub(super) undecided: Option<Box<(Position, Position)>>,
     observed: Position,
@@ -86,6 +88,8 @@ struct SavedState {
     offsets: Option<Box<OffsetMap>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     undecided: Option<Box<(Position, Position)>>,
+    #[serde(default, skip_serializing_if = "LateRanges::is_empty")]
+    late: LateRanges,
     #[serde(flatten)]
     ended: Tombstones,
 }
@@ -107,6 +111,7 @@ impl LogState {
             offsets: None,
             tombstones: LazyBox::default(),
             received_ms: LazyBox::default(),
+            late: LazyBox::default(),
             undecided: None,
             observed: Position::EARLIEST,
         }
@@ -131,6 +136,9 @@ impl LogState {
         }
         if !saved.ended.is_empty() {
             *state.tombstones.or_default() = saved.ended;
+        }
+        if !saved.late.is_empty() {
+            *state.late.or_default() = saved.late;
         }
         if !saved.idempotence.is_empty() {
             *state.idempotence.or_default() = saved.idempotence;
@@ -161,6 +169,7 @@ impl LogState {
             elsewhere,
             offsets,
             undecided,
+            late: self.late.clone(),
             ended,
         };
         // Strings, numbers and byte lists always serialise.
@@ -184,19 +193,30 @@ impl LogState {
     /// Whether there is state that a replay could not rebuild once the log is trimmed.
     pub(crate) fn needs_checkpoint(&self) -> bool {
         let has_producers = !self.dedup.is_empty() || self.has_idempotent_producers();
-        has_producers || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
+        has_producers
+            || !self.late.is_empty()
+            || self.origins.iter().next().is_some()
+            || !self.remote_indexes.is_empty()
     }
 
     pub(crate) fn has_idempotent_producers(&self) -> bool {
         self.idempotence.as_used().is_some_and(|state| !state.is_empty())
     }
 
-    fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead) {
-        match (batch, head.origin) {
-            (Some(batch), None) => self.idempotence.or_default().observe(batch, head.index),
-            (Some(batch), Some(_)) => self.idempotence.or_default().observe_replicated(batch, head.index),
+    fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead, arrival: Arrival) {
+        match (batch, arrival) {
+            (Some(batch), Arrival::Local(_)) => self.idempotence.or_default().observe(batch, head.index),
+            (Some(batch), Arrival::Replicated) => self.idempotence.or_default().observe_replicated(batch, head.index),
             (None, _) => (),
         }
+    }
+
+    /// A late message counts as a replicated one: its producer may have continued.
+    fn observe_arrival(&mut self, position: Position, head: &StoredHead, late: Option<LateOrigin>) -> Arrival {
+        if let Some(late) = late {
+            self.late.or_default().insert(late);
+        }
+        if head.origin.is_some() || late.is_some() { Arrival::Replicated } else { Arrival::Local(position) }
     }
 
     /// Starts the map of offsets at the end of the log, unless there is one.
@@ -243,19 +263,20 @@ impl LogState {
             self.origin_index.observe(origin.position, entry.position);
             self.received_ms.or_default().insert(origin.region, head.broker_timestamp_ms);
         }
-        self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head);
+        let arrival = self.observe_arrival(entry.position, head, StoredHead::late_origin_of(&entry.data.head));
+        self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head, arrival);
         if track == Track::Nothing || !has_pulsar_sequence(view) {
             return;
         }
-        let sequence = match head.origin {
-            Some(_) => stored_sequence(view, &entry.data.body),
-            None => sequence_as_sent(&entry.data.head, view),
+        let sequence = match arrival {
+            Arrival::Replicated => stored_sequence(view, &entry.data.body),
+            Arrival::Local(_) => sequence_as_sent(&entry.data.head, view),
         };
-        match head.origin {
-            Some(_) => self.dedup.replay_replicated(sequence),
-            None => self.dedup.replay(sequence),
+        match arrival {
+            Arrival::Replicated => self.dedup.replay_replicated(sequence),
+            Arrival::Local(_) => self.dedup.replay(sequence),
         }
-        self.dedup.record_arrival(sequence, arrival(head, entry.position), head.broker_timestamp_ms);
+        self.dedup.record_arrival(sequence, arrival, head.broker_timestamp_ms);
     }
 
     /// Applies an entry that this broker just stored; its head and hints are known from the publish.
@@ -271,10 +292,11 @@ impl LogState {
             self.origin_index.observe(origin.position, position);
             self.received_ms.or_default().insert(origin.region, broker_ms);
         }
-        self.observe_idempotent(stored.idempotent, &stored.head);
+        let arrival = self.observe_arrival(position, &stored.head, stored.late.copied());
+        self.observe_idempotent(stored.idempotent, &stored.head, arrival);
         if let Some(sequence) = stored.sequence {
             self.dedup.observe(sequence, broker_ms);
-            self.dedup.record_arrival(sequence, arrival(&stored.head, position), broker_ms);
+            self.dedup.record_arrival(sequence, arrival, broker_ms);
         }
     }
 
@@ -309,6 +331,7 @@ pub struct StoredEntry<'a> {
     pub sequence: Option<Sequence<'a>>,
     pub idempotent: Option<ProducerSequence>,
     pub origin_offset: Option<u64>,
+    pub late: Option<&'a LateOrigin>,
     pub txn: Option<TxnId>,
     pub bytes: u64,
     /// An upper bound of its messages' timestamps.
@@ -319,10 +342,6 @@ pub struct StoredEntry<'a> {
 /// Whether deduplication by producer name applies. Kafka's producers have no names.
 pub(crate) fn has_pulsar_sequence(view: &EntryView) -> bool {
     matches!(view.format, EntryFormat::Pulsar | EntryFormat::Plain)
-}
-
-fn arrival(head: &StoredHead, position: Position) -> Arrival {
-    if head.origin.is_some() { Arrival::Replicated } else { Arrival::Local(position) }
 }
 
 /// Decodes a saved origin index.

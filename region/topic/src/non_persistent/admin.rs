@@ -31,6 +31,7 @@ impl NonPersistentTopic {
                 let drain = TopicDrain { producers: self.producers.len() as u64, ..TopicDrain::default() };
                 reply(env.out, id, AdminReply::Drain(Box::new(drain)));
             }
+            TopicOp::Late(_) => reply(env.out, id, AdminReply::Late(Box::default())),
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(Vec::new())),
             TopicOp::CreateSubscription { .. } => {
                 self.reject_unsupported(

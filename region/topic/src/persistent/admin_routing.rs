@@ -73,6 +73,7 @@ impl Topic {
             TopicOp::Drain => self.admin_drain(id, env),
             TopicOp::TranslateOffset(from, at) => reply(env.out, id, translate(from, at, &path.log, env.core)),
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(&path.log, env))),
+            TopicOp::Late(op) => self.rejoin.or_default().handle_admin(id, op, &path.log, env),
             TopicOp::Terminate => admin.admin_terminate(id, path, env),
             TopicOp::GetKey { key } => compaction.get_key(id, key, &mut path.log, env),
             TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),

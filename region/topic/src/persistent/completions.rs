@@ -69,6 +69,7 @@ impl Topic {
                 self.transactions.commits().copies.handle_read(result, &mut self.path, env)
             }
             (Requester::Redo, Read { result, .. }) => self.transactions.redo_records().handle_read(result, log, env),
+            (Requester::Rejoin, done) => self.rejoin.or_default().complete(done, log, env),
             (Requester::CommitLog, done) => self.transactions.commits().log.complete(done, log, env),
             (Requester::Compaction, done) => self.compaction.complete(done, log, env),
             (Requester::Delayed, done) => self.delayed.complete(done, &mut self.path, env),

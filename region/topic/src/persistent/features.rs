@@ -106,6 +106,7 @@ impl Topic {
             let is_watched = crate::backlog::has_backlog_limit(&self.path.log) || self.is_unused_by_clients();
             group_hold::settle(is_watched, &mut self.path.log, env);
         }
+        self.settle_rejoin(env);
         if self.is_ready() {
             self.path.replication.links.settle_reports(&self.path.log, env);
             self.mirror.hold_trim(&mut self.path, env);
@@ -148,6 +149,7 @@ impl Topic {
         self.groups.end(env);
         self.offsets.end(reason, env);
         self.compaction.end(reason, env);
+        self.rejoin.if_used().into_iter().for_each(|rejoin| rejoin.end(reason, env));
     }
 
     pub(super) fn features_deadline(&self) -> Option<Mono> {

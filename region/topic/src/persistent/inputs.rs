@@ -9,7 +9,7 @@ use crate::data_path::DataPath;
 use crate::delayed::Delayed;
 use crate::log::Phase;
 use crate::publishing::AcceptedPublish;
-use crate::replication::links::{RegionState, send_all};
+use crate::replication::links::{RegionState, send, send_all};
 use crate::replication::sync_frames::{SyncMessage, SyncReply};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
@@ -26,6 +26,7 @@ use link::{EntryAction, LinkReceiver};
 use meta_api::Write;
 use parity::TopicLink;
 use subscription::env::SubId;
+use wire::region::RegionFrame;
 use wire::stored::{Origin, StoredHead};
 
 impl Topic {
@@ -210,6 +211,9 @@ impl Topic {
             TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.path.log, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, kind } => {
+                if let Err(reason) = self.admit_copy(&from, &kind, env) {
+                    return send(env.out, &from, RegionFrame::Refused { link, retry: true, reason });
+                }
                 if self.path.replication.links.handle_link_open(&from, link, &kind, &self.path.log, env) {
                     self.begin_receiving_progress(&from, link, env);
                     self.path.clear_declined(&from, env);
@@ -243,6 +247,9 @@ impl Topic {
             SyncMessage::Progress(chunk) if self.is_ready() && self.path.replication.links.is_receiving(from, link) => {
                 self.handle_progress(from, link, &chunk, env);
             }
+            SyncMessage::Late(request) if self.is_ready() && self.path.replication.links.is_receiving(from, link) => {
+                self.rejoin.or_default().handle_request((from, link), request, &mut self.path);
+            }
             message => self.path.handle_sync(from, link, message, env),
         }
     }
@@ -271,6 +278,7 @@ impl Topic {
                 }
             }
             SyncReply::Progress(confirmation) => self.handle_progress_confirmation(from, link, confirmation, env),
+            SyncReply::Late(response) => self.rejoin.or_default().handle_response(response),
             SyncReply::Formats | SyncReply::Unknown => (),
         }
     }

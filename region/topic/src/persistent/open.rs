@@ -55,6 +55,7 @@ impl Topic {
             groups: Default::default(),
             offset_sync: Default::default(),
             mirror: Default::default(),
+            rejoin: Default::default(),
             offsets: Default::default(),
             account: Box::default(),
             checkpointing: Checkpointing::default(),
@@ -180,6 +181,10 @@ impl Topic {
         self.path.log.become_ready(env.now);
         crate::offsets::adoption::restore_end(&mut self.path.log, env.core);
         self.path.log.resume_after_power_loss(env);
+        let repair = match self.repair_after_cut(env) {
+            Ok(repair) => repair,
+            Err(reason) => return self.abort(reason, env),
+        };
         if !self.path.log.begin_tenure(env) {
             return self.abort("the start of this region's tenure cannot be stored".to_owned(), env);
         }
@@ -203,6 +208,7 @@ impl Topic {
         self.await_commits_after_failover(env);
         self.open_txn_log_parts(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
+        self.open_rejoin(repair, env);
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);

@@ -230,6 +230,7 @@ impl Topic {
             self.account.next_deadline(),
             self.admin.next_deadline(),
             self.stats_requests.next_deadline(),
+            self.rejoin.as_used().and_then(crate::rejoin::Rejoin::next_deadline),
             self.features_deadline(),
         ];
         debug_assert!(subs.by_id.values().take(4).all(|sub| subs.index.covers(sub)), "SubscriptionIndex I1");

@@ -5,7 +5,7 @@ use crate::transactions::recovery::{Recovery, unrecovered_failover};
 use crate::transactions::redo::RedoRecords;
 use crate::{Topic, TopicEnv};
 use api::txn::{Signal, TxnMessage};
-use api::txn_log::LogSignal;
+use api::txn_log::{LogSignal, Pass};
 
 impl Topic {
     /// Called when the topic becomes ready.
@@ -49,9 +49,13 @@ impl Topic {
         match *signal {
             LogSignal::Await(pass) => self.transactions.redo_records().handle_await(&topic, pass, log, env),
             LogSignal::Stored(pass, last) => self.transactions.redo_records().handle_stored(&topic, pass, last),
-            LogSignal::Parts(pass, last, parts) => {
-                self.transactions.recovery().handle_parts((from, pass, last), &parts, log, &mut self.groups, env);
+            LogSignal::Parts(Pass::Redo(failover), last, parts) => {
+                self.transactions.recovery().handle_parts((from, failover, last), &parts, log, &mut self.groups, env);
             }
+            LogSignal::Parts(pass @ Pass::Late(_), last, parts) => {
+                self.rejoin.or_default().handle_late_parts((from, pass, last), &parts, log, env);
+            }
+            LogSignal::Complete(pass @ Pass::Late(_)) => self.rejoin.or_default().handle_complete(&from, pass),
             LogSignal::Complete(pass) => self.transactions.recovery().handle_complete(&from, pass),
             LogSignal::Prepare | LogSignal::Prepared(_) | LogSignal::Delegated(..) | LogSignal::Reply(..) => (),
         }

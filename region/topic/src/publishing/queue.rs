@@ -42,7 +42,7 @@ use entry::EntryView;
 use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
 use wire::payload::{self, RUN_BYTES_MAX, RUN_FRAME_BYTES_MAX};
-use wire::stored::{DedupKey, EntryFormat, HeadExtension, StoredHead};
+use wire::stored::{DedupKey, EntryFormat, HeadExtension, LateOrigin, StoredHead};
 
 /// A run of sends shares one allocation, so stored messages keep their rejected or duplicate neighbours in memory, which no budget
 /// counts. After such a message, this many get allocations of their own. That bounds the waste to 16 bytes per entry.
@@ -114,6 +114,7 @@ pub struct PendingEntry {
     sequence: Option<OwnedSequence>,
     idempotent: Option<ProducerSequence>,
     origin_offset: Option<u64>,
+    late: Option<Box<LateOrigin>>,
     traced: Option<Box<Traced>>,
     txn: Option<TxnId>,
 }
@@ -248,13 +249,16 @@ impl PublishQueue {
 
         let origin_offset = match provenance {
             Provenance::Replicated { offset, .. } => offset,
-            Provenance::Published { .. } | Provenance::Imported { .. } | Provenance::Internal => None,
+            Provenance::Published { .. } | Provenance::Imported { .. } | Provenance::Late(_) | Provenance::Internal => {
+                None
+            }
         };
+        let late = if let Provenance::Late(origin) = provenance { Some(origin) } else { None };
         let dedup_key = sequence.as_ref().and_then(OwnedSequence::sent_as);
         debug_assert!(dedup_key.is_none() || origin_offset.is_none(), "a head has room for one extension");
         let extension = match dedup_key {
             Some(key) => Some(HeadExtension::DedupKey(key)),
-            None => origin_offset.map(HeadExtension::OriginOffset),
+            None => origin_offset.map(HeadExtension::OriginOffset).or_else(|| late.map(HeadExtension::Late)),
         };
         let encoded = head.encoded(txn, extension);
 
@@ -295,6 +299,7 @@ impl PublishQueue {
             sequence,
             idempotent,
             origin_offset,
+            late: late.map(Box::new),
             traced,
             txn,
         });
@@ -458,6 +463,7 @@ impl Publishing {
             sequence: stored.sequence.as_ref().filter(|_| log.is_dedup_enabled()).map(OwnedSequence::as_ref),
             idempotent: stored.idempotent,
             origin_offset: stored.origin_offset,
+            late: stored.late.as_deref(),
             txn: stored.txn,
             bytes: pending.bytes,
             latest_ms: stored.latest_ms,

@@ -3,6 +3,7 @@
 //! The primary sends an `update` on each link to a standby (`sending`), and the standby stores it (`receiving`). The entries travel as
 //! on any link, so `links` has them. A standby's own links carry no entries, but its clients' requests.
 
+pub(crate) mod late_frames;
 pub(crate) mod receiving;
 pub(crate) mod sending;
 mod update;

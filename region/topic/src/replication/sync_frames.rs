@@ -10,11 +10,13 @@
 //! | `02 ff ff ff ff 0f`, and a kind below `40` | a request of a standby | its response, or a declined subscription |
 //! | `02 ff ff ff ff 0f`, and `40` or `41` | edits of delayed messages | their confirmation |
 //! | `60` | a chunk of an exact copy's progress | its confirmation |
+//! | `61` | a standby's late messages | the primary's response |
 //! | `70` | | the layout of offsets |
 //! | `72` | | the topic's properties |
 //! | `7e` | | the entry formats that the receiver stores |
 //! | `7f` | | the state of the replica |
 
+use crate::replication::copy::late_frames;
 use crate::replication::links::properties::PropertiesReport;
 use crate::replication::links::replicas::ReplicaState;
 use base::Position;
@@ -45,6 +47,7 @@ pub enum SyncMessage {
     },
     DelayEdits(EditFrame),
     Progress(Chunk),
+    Late(late_frames::Request),
     /// A message of a newer version.
     Unknown,
     /// Acknowledgements that this version cannot read.
@@ -55,6 +58,9 @@ impl SyncMessage {
     pub fn decode(payload: &[u8]) -> Self {
         if let Some(chunk) = Chunk::decode(payload) {
             return Self::Progress(chunk);
+        }
+        if let Some(request) = late_frames::Request::decode(payload) {
+            return Self::Late(request);
         }
 
         // These begin like a frame of positions, so they are tried before it.
@@ -92,6 +98,7 @@ pub enum SyncReply {
     DelayEdits(EditFrame),
     Subscriptions(SubscriptionReply),
     Progress(Confirmation),
+    Late(late_frames::Response),
     /// A message of a newer version.
     Unknown,
 }
@@ -103,6 +110,9 @@ impl SyncReply {
         }
         if let Some(confirmation) = Confirmation::decode(payload) {
             return Self::Progress(confirmation);
+        }
+        if let Some(response) = late_frames::Response::decode(payload) {
+            return Self::Late(response);
         }
         if let Some(state) = ReplicaState::decode(payload) {
             return Self::ReplicaState(Box::new(state));

@@ -159,7 +159,11 @@ fn given_up(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> 
             is_retained && needed_after(path).is_some_and(|after| first > after)
         }
         LossKind::CompactedLog => log.is_compacted(),
-        LossKind::Cursors | LossKind::KeyIndex | LossKind::DelayIndex | LossKind::DelayEdits => false,
+        LossKind::Cursors
+        | LossKind::KeyIndex
+        | LossKind::DelayIndex
+        | LossKind::DelayEdits
+        | LossKind::LateMessages => false,
     };
     let Some(loss) = log.ledger().store().record().losses().iter().find(is_needed) else { return Vec::new() };
     let describe = |from: &RegionName| {

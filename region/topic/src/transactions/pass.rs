@@ -44,6 +44,8 @@ pub(super) struct RunningPass {
     /// The other namespaces that the records have named.
     pub(super) others: BTreeSet<NamespaceName>,
     reader: RedoReader,
+    /// Only the records count that end after this entry.
+    after: Position,
     /// The last entry that is read, and the last one to read.
     read: Position,
     until: Position,
@@ -51,11 +53,13 @@ pub(super) struct RunningPass {
 }
 
 impl RunningPass {
-    /// Over the entries after `after` that the log has now.
+    /// Over the records after `after` that the log has now.
     pub(super) fn new(namespace: NamespaceName, pass: Pass, after: Position, log: &TopicLog) -> Self {
         let until = log.chain().last_confirmed();
         let reader = RedoReader::default();
-        Self { namespace, pass, others: BTreeSet::new(), reader, read: after, until, stage: Stage::Idle }
+        // The cursor is never within a record that is needed, but a cut may be.
+        let read = if matches!(pass, Pass::Late(_)) { Position::EARLIEST } else { after };
+        Self { namespace, pass, others: BTreeSet::new(), reader, after, read, until, stage: Stage::Idle }
     }
 
     /// Whether the topic has all its parts. It need not wait for a topic that is unavailable.
@@ -126,7 +130,8 @@ impl RunningPass {
         let Some(last) = entries.last() else { return Stage::Pausing(env.now.mono + RETRY_INTERVAL) };
         env.out.work.add(entries.len() as u64);
         let mut parts = BTreeMap::<_, Vec<_>>::new();
-        for payload in entries.iter().filter_map(table_entry) {
+        for entry in entries {
+            let Some(payload) = table_entry(entry) else { continue };
             let found = match self.reader.read(&payload) {
                 Ok(found) => found,
                 Err(error) => {
@@ -134,7 +139,7 @@ impl RunningPass {
                     return Stage::Pausing(env.now.mono + DAMAGED_INTERVAL);
                 }
             };
-            for (topic, committed) in found {
+            for (topic, committed) in found.into_iter().filter(|_| entry.position > self.after) {
                 if *topic.namespace() == self.namespace {
                     parts.entry(topic).or_default().push(committed);
                 } else {

@@ -128,13 +128,13 @@ impl Recovery {
     /// A request that gets no response is repeated.
     pub(crate) fn handle_parts(
         &mut self,
-        (from, pass, last): (NamespaceName, Pass, Position),
+        (from, failover, last): (NamespaceName, Tenure, Position),
         parts: &[Committed],
         log: &mut TopicLog,
         groups: &mut GroupHost,
         env: &mut TopicEnv<'_>,
     ) {
-        let Pass::Redo(failover) = pass;
+        let pass = Pass::Redo(failover);
         let Some(state) = &mut self.0 else {
             // A topic whose node has not heard of the failover yet needs the parts later.
             if log.copy_role().is_none() || (log.is_copy_primary() && log.recovered_failover() >= failover) {

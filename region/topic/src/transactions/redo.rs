@@ -33,6 +33,10 @@ struct State {
     running: Option<RunningPass>,
     /// In the primary: the failover whose records are inherited, and the namespaces that may need them (I2).
     inherited: Option<(Tenure, BTreeSet<NamespaceName>)>,
+    /// In a standby: the last entry that the primary has too, and the namespaces that the later records name.
+    late: Option<(Position, BTreeSet<NamespaceName>)>,
+    /// In a standby: the primary has all its records.
+    is_prefix: bool,
     /// The cursor moves to this position when these transactions have finished (I1).
     next_mark: Option<(Position, Vec<TxnId>)>,
     review_at: Option<Mono>,
@@ -65,8 +69,17 @@ impl RedoRecords {
     /// A topic repeats its request until it gets the reply.
     pub(crate) fn handle_await(&mut self, topic: &TopicName, pass: Pass, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let Some(state) = &mut self.0 else { return };
-        let Pass::Redo(failover) = pass;
         let is_own = topic.namespace() == log.name().namespace();
+        let failover = match pass {
+            Pass::Redo(failover) => failover,
+            Pass::Late(failover) => {
+                let is_current = !is_own || log.copy_role().is_none_or(|role| role.tenure >= failover);
+                if is_current && (state.is_prefix || !log.is_copy_standby()) {
+                    send(topic, log.name().namespace(), LogSignal::Complete(pass), env);
+                }
+                return;
+            }
+        };
         let key = (topic.namespace().clone(), pass);
         let running = state.running.as_ref().filter(|running| (&running.namespace, running.pass) == (&key.0, pass));
         let is_complete = state.complete.contains(&key)
@@ -76,6 +89,31 @@ impl RedoRecords {
             send(topic, log.name().namespace(), LogSignal::Complete(pass), env);
         } else if running.is_none() && !is_own {
             state.wanted.insert(key); // The log begins its own pass when it has taken over.
+        }
+    }
+
+    /// Called when a standby accepts its primary's link.
+    pub(crate) fn record_prefix(&mut self) {
+        self.0.iter_mut().for_each(|state| state.is_prefix = true);
+    }
+
+    /// In a standby: tells the topics of the records after `cut`. True once they have stored that.
+    pub(crate) fn list_late(
+        &mut self,
+        failover: Tenure,
+        cut: Position,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(state) = &mut self.0 else { return true };
+        loop {
+            let (_, namespaces) = state.late.get_or_insert_with(|| (cut, [log.name().namespace().clone()].into()));
+            let mut passes = namespaces.iter().map(|namespace| (namespace.clone(), Pass::Late(failover)));
+            let Some(next) = passes.find(|key| !state.complete.contains(key)) else { return true };
+            state.wanted.insert(next);
+            if !state.advance(log, env) {
+                return false;
+            }
         }
     }
 
@@ -114,16 +152,25 @@ impl State {
     /// True if a pass has ended.
     fn advance(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
         // The topics of a namespace that has moved on would never respond.
-        self.running.take_if(|running| !running.is_reading() && !env.core.is_primary_of(&running.namespace));
+        let has_moved = |running: &RunningPass| {
+            matches!(running.pass, Pass::Redo(_)) && !env.core.is_primary_of(&running.namespace)
+        };
+        self.running.take_if(|running| !running.is_reading() && has_moved(running));
         if self.running.is_none()
             && let Some((namespace, pass)) = self.wanted.pop_first()
         {
-            let after = find_cursor(log).map_or(Position::EARLIEST, |(_, mark)| mark);
+            let after = match (pass, &self.late) {
+                (Pass::Late(_), Some((cut, _))) => *cut,
+                _ => find_cursor(log).map_or(Position::EARLIEST, |(_, mark)| mark),
+            };
             self.running = Some(RunningPass::new(namespace, pass, after, log));
         }
         let Some(ended) = self.running.take_if(|running| running.advance(log, env)) else { return false };
-        if let Some((_, namespaces)) = &mut self.inherited {
-            namespaces.extend(ended.others);
+        match (ended.pass, &mut self.inherited, &mut self.late) {
+            (Pass::Redo(_), Some((_, namespaces)), _) | (Pass::Late(_), _, Some((_, namespaces))) => {
+                namespaces.extend(ended.others);
+            }
+            _ => (),
         }
         let key = (ended.namespace, ended.pass);
         self.wanted.remove(&key);

@@ -53,6 +53,11 @@ pub fn hides_entries_up_to(key: &[u8], last: Position) -> bool {
     records::first_aborted(key).is_some_and(|first| first <= last)
 }
 
+/// Whether a transaction is open in the stored records.
+pub fn is_open_in(ledger: &ManagedLedger, txn: base::TxnId) -> bool {
+    ledger.cursors().owner_records(&records::txn_key(txn, &[])).next().is_some()
+}
+
 /// The position after which the transactions that are open in the stored records may have entries.
 pub fn open_after(ledger: &ManagedLedger) -> Option<Position> {
     let after = |(key, value): (&bytes::Bytes, _)| match Record::decode(key, value)? {

@@ -186,7 +186,7 @@ pub(super) fn remove(prefix: impl Into<Bytes>) -> RecordChange {
     RecordChange::Remove { prefix: prefix.into() }
 }
 
-fn txn_key(txn: TxnId, kind: &[u8]) -> Vec<u8> {
+pub(super) fn txn_key(txn: TxnId, kind: &[u8]) -> Vec<u8> {
     [OPEN, &txn.coordinator.to_be_bytes(), &txn.sequence.to_be_bytes(), kind].concat()
 }
 

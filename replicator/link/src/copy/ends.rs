@@ -11,6 +11,10 @@ fn writer(position: Position) -> (Tenure, RegionId) {
     (position.ledger.tenure(), position.ledger.region())
 }
 
+pub fn has_same_writer(left: Position, right: Position) -> bool {
+    writer(left) == writer(right)
+}
+
 /// The highest of these positions in each tenure, in ascending order.
 pub fn of_positions(positions: impl IntoIterator<Item = Position>) -> Vec<Position> {
     let mut ends: Vec<Position> = positions.into_iter().filter(|position| *position > Position::EARLIEST).collect();
@@ -65,7 +69,12 @@ mod tests {
 
     #[test]
     fn logs_part_at_the_lower_end_of_their_last_common_tenure() {
-        let offer = CopyOffer { tenure: Tenure(64), primary: RegionId(3), ends: vec![at(0, 1, 9, 5), at(48, 2, 4, 7)] };
+        let offer = CopyOffer {
+            tenure: Tenure(64),
+            primary: RegionId(3),
+            ends: vec![at(0, 1, 9, 5), at(48, 2, 4, 7)],
+            inherited: vec![],
+        };
         let diverged = |last_common| Comparison::Diverged { last_common };
         let cases = [
             (vec![], Comparison::Prefix),

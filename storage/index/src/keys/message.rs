@@ -186,6 +186,26 @@ pub(crate) fn retain(mut entry: LiveEntry, indexes: &[u32], cost: &mut usize) ->
     entry
 }
 
+/// The key of each message of an entry. Adds the bytes that were decompressed to `cost`.
+///
+/// # Errors
+/// The entry cannot be decoded.
+pub fn keys_of(data: &EntryData, cost: &mut usize) -> Result<Vec<Option<String>>, Unreadable> {
+    let decoded = Decoded::of(data, cost)?;
+    if !decoded.is_batch() {
+        return Ok(vec![decoded.metadata.partition_key]);
+    }
+    decoded.batch(cost)?.map(|message| Ok(message?.metadata.partition_key)).collect()
+}
+
+/// A batch with only the messages at these ascending indexes. Adds the bytes that were decompressed to `cost`.
+///
+/// # Errors
+/// The entry cannot be decoded.
+pub fn only_messages(data: EntryData, indexes: &[u32], cost: &mut usize) -> Result<EntryData, Unreadable> {
+    only_live(retain(LiveEntry { position: Position::EARLIEST, data, live: None }, indexes, cost))
+}
+
 /// An entry of the compacted log without the messages that only its live set hides, for a reader that gets no such set.
 ///
 /// # Errors

@@ -7,7 +7,7 @@ use crate::context::Fx;
 use crate::removal::Removal;
 use crate::store::{Change, StoreOutcome};
 use crate::trim::RolloverAction;
-use crate::{CheckpointRule, DeleteError, ManagedEffect, ManagedEvent, Retention};
+use crate::{CheckpointRule, Cut, DeleteError, ManagedEffect, ManagedEvent, Retention};
 use base::{NodeId, Now, Position};
 use ledger::VersionedMetadata;
 use std::time::Duration;
@@ -193,6 +193,7 @@ impl ManagedLedger {
             Change::Attached(change) => {
                 self.with_attachments(now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
             }
+            Change::Cut { removed, .. } => self.deletions.start_all(now, removed, &mut self.cx, fx),
             Change::Offload(change) => self.handle_offload_change(now, &change, fx),
             Change::TakeOver
             | Change::MarkTruncated
@@ -203,6 +204,11 @@ impl ManagedLedger {
     }
 
     // ---- closing ----
+
+    /// Makes [`Self::close`] remove the end of the log. If the owner crashes, the next one finds it partly removed.
+    pub fn cut_at_close(&mut self, cut: Cut) {
+        self.cut = Some(Box::new(cut));
+    }
 
     /// The first half of [`Self::close`]: rejects new work and finishes pending work, but keeps the ledgers open.
     pub fn begin_close(&mut self, fx: &mut Fx) {
@@ -239,7 +245,11 @@ impl ManagedLedger {
         }
         if self.phase.is_running() && self.cursors.log.close(now, fx) && self.appender.is_idle() && self.store.is_idle()
         {
-            self.phase.finish_close(fx);
+            let record = self.store.record();
+            match self.cut.as_deref().copied().filter(|cut| record.needs_cut(*cut)) {
+                Some(cut) => self.store.change(Change::Cut { cut, removed: record.next_cut_step(cut) }),
+                None => self.phase.finish_close(fx),
+            }
         }
     }
 

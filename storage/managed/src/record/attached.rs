@@ -4,7 +4,7 @@
 //! - I1  the metadata of an attached ledger exists exactly while the record lists the ledger, so a crash leaves no orphan.
 
 use crate::context::encode_json;
-use base::{LedgerId, NodeId};
+use base::{LedgerId, LossKind, NodeId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
@@ -24,14 +24,26 @@ pub enum SetName {
     Delay,
     /// Cancellations and new delivery times, which cannot be rebuilt from the log.
     DelayEdits,
+    /// The entries that a standby has cut from its log, and that its primary has not published (ADR 0065).
+    Tail,
 }
 
 impl SetName {
-    pub const ALL: [Self; 4] = [Self::Compacted, Self::Keys, Self::Delay, Self::DelayEdits];
+    pub const ALL: [Self; 5] = [Self::Compacted, Self::Keys, Self::Delay, Self::DelayEdits, Self::Tail];
+
+    pub fn loss_kind(self) -> LossKind {
+        match self {
+            Self::Compacted => LossKind::CompactedLog,
+            Self::Keys => LossKind::KeyIndex,
+            Self::Delay => LossKind::DelayIndex,
+            Self::DelayEdits => LossKind::DelayEdits,
+            Self::Tail => LossKind::LateMessages,
+        }
+    }
 
     /// Whether its loss would lose or expose messages, so that older versions must refuse the log.
     pub(crate) fn is_required(self) -> bool {
-        matches!(self, Self::Compacted | Self::DelayEdits)
+        matches!(self, Self::Compacted | Self::DelayEdits | Self::Tail)
     }
 }
 
@@ -42,6 +54,7 @@ impl fmt::Display for SetName {
             Self::Keys => "keys",
             Self::Delay => "delay",
             Self::DelayEdits => "delay_edits",
+            Self::Tail => "tail",
         })
     }
 }

@@ -86,6 +86,14 @@ impl Pages {
         self.loaded.push_back(page);
     }
 
+    /// Removes the newest page, and returns its ledgers.
+    pub(crate) fn pop(&mut self, log: &str, writes: &mut Vec<Write>) -> Vec<LedgerRecord> {
+        let Some(page) = self.loaded.pop_back() else { return Vec::new() };
+        self.subtract(&page);
+        writes.push(Write::Delete { key: page_key(log, &page) });
+        page.to_vec()
+    }
+
     /// Replaces the record of a ledger, if a page has it.
     pub(crate) fn replace(&mut self, log: &str, record: LedgerRecord, writes: &mut Vec<Write>) {
         let Some((page, index)) = self.find(record.id) else { return };

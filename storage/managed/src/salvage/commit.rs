@@ -113,5 +113,6 @@ fn dropped_sets(kind: LossKind) -> &'static [SetName] {
         LossKind::KeyIndex => &[SetName::Keys],
         LossKind::DelayIndex => &[SetName::Delay],
         LossKind::DelayEdits => &[SetName::DelayEdits],
+        LossKind::LateMessages => &[SetName::Tail],
     }
 }

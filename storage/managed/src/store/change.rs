@@ -2,7 +2,9 @@
 
 use crate::CheckpointRule;
 use crate::context::{Context, encode_json};
+use crate::deletion::LedgerReplicas;
 use crate::record::attached::AttachedChange;
+use crate::record::cut::Cut;
 use crate::record::losses::summary_key;
 use crate::record::offloaded::OffloadChange;
 use crate::record::{LedgerRecord, LedgerStart, ManagedRecord};
@@ -42,6 +44,8 @@ pub(crate) enum Change {
     Trim { last: Position, next_index: Option<u64> },
     /// Removes these ledgers, given in ascending order, from the middle of the chain; `last` is the end of the last one.
     Free { ledgers: Vec<LedgerId>, last: Position },
+    /// One step of a cut, which removes these ledgers from the end.
+    Cut { cut: Cut, removed: Vec<LedgerReplicas> },
     /// Changes the attached ledgers.
     Attached(AttachedChange),
     /// Moves an offload mark.
@@ -172,6 +176,7 @@ pub(super) fn apply_change(
             proposed.next_index = next_index.unwrap_or(proposed.next_index);
         }
         Change::Free { ledgers, last } => free_ledgers(ledgers, *last, cx, proposed, writes),
+        Change::Cut { cut, removed } => proposed.cut(*cut, removed, &cx.key, writes),
         Change::Attached(change) => {
             proposed.attached.get_or_insert_default().apply(change, compare, writes);
             proposed.attached.take_if(|attached| attached.is_empty());

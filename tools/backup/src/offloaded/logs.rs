@@ -431,8 +431,7 @@ fn lose_later_ledgers(log: &mut SourceLog, now_ms: u64) {
 }
 
 pub(super) fn loss_of_set(name: SetName, set: &AttachedSet, now_ms: u64) -> Option<Loss> {
-    let kind = if name == SetName::Compacted { LossKind::CompactedLog } else { LossKind::DelayEdits };
-    set.ledgers.first().map(|first| recorded(kind, first.id, &(0..u64::MAX), now_ms))
+    set.ledgers.first().map(|first| recorded(name.loss_kind(), first.id, &(0..u64::MAX), now_ms))
 }
 
 pub(super) fn describe_lost_set(name: SetName) -> String {

@@ -5,10 +5,10 @@ use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use crate::topic_tests::txn_fixture::{self, CONTROL, Txn};
 use link::copy::channel::Chunk;
+use wire::pulsar::CommandEndTxn;
 use wire::pulsar::TxnAction;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::CommandEndTxn;
 use wire::region::RegionFrame;
 
 /// East's consumer on connection 2 has received two inputs. The results go to the same topic.

@@ -6,7 +6,7 @@ use base::TxnId;
 use bytes::Bytes;
 use context::BrokerContext;
 use entry::{EntryFormat, EntryView};
-use wire::stored::Origin;
+use wire::stored::{LateOrigin, Origin};
 
 /// An entry that is about to be appended.
 pub(crate) struct NewEntry {
@@ -31,6 +31,8 @@ pub(crate) enum Provenance {
     Imported { publish_time_ms: Option<u64>, offset: Option<u64> },
     /// From another region, with its first offset there if it keeps that.
     Replicated { origin: Origin, offset: Option<u64> },
+    /// From the tail of a former primary's log.
+    Late(LateOrigin),
     /// Written by the broker itself.
     Internal,
 }
@@ -40,7 +42,7 @@ impl Provenance {
     pub(super) fn kept_offset(self) -> Option<u64> {
         match self {
             Self::Imported { offset, .. } | Self::Replicated { offset, .. } => offset,
-            Self::Published { .. } | Self::Internal => None,
+            Self::Published { .. } | Self::Late(_) | Self::Internal => None,
         }
     }
 
@@ -49,7 +51,7 @@ impl Provenance {
     pub(super) fn allows_caching(self) -> bool {
         match self {
             Self::Published { awaits_fsync } => !awaits_fsync,
-            Self::Imported { .. } | Self::Replicated { .. } | Self::Internal => false,
+            Self::Imported { .. } | Self::Replicated { .. } | Self::Late(_) | Self::Internal => false,
         }
     }
 }

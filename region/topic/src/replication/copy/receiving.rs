@@ -95,6 +95,11 @@ impl Receiving {
             log.update_record(env, |record| record.identity = header.identity);
         }
 
+        // A failover has lost the termination.
+        if header.view.is_some_and(|view| !view.state.is_terminated) && log.is_terminated_durably() {
+            log.undo_termination(env);
+        }
+
         let needs_checkpoint = !producers.is_empty() && log.adopt_producer_state(&producers);
         Ok(Followed { subscriptions: follow_cursors(&imported, log, subs, env), needs_checkpoint })
     }

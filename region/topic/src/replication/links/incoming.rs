@@ -11,7 +11,6 @@ use crate::replication::links::{Links, send, send_all};
 use base::error_text::LinkRefusal;
 use base::{Effects, RegionName};
 use context::outbox::TopicEvent;
-use link::copy::ends::{self, Comparison};
 use link::cursors::{PositionMap, PositionMapAck};
 use link::{LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
@@ -89,7 +88,7 @@ impl Links {
             refuse(true, "the topic reopens to start replication".to_owned());
             return false;
         }
-        if let Err(reason) = check_copy(kind, sender, log) {
+        if let Err(reason) = check_copy(kind, log) {
             refuse(true, reason);
             return false;
         }
@@ -114,25 +113,11 @@ impl Links {
     }
 }
 
-/// Both regions must agree on whether the standbys are exact copies, and of which primary. Such a standby must be a prefix of its log.
-fn check_copy(kind: &LinkKind, sender: base::RegionId, log: &TopicLog) -> Result<(), String> {
-    let offer = match (kind, log.copy_role()) {
-        (LinkKind::Own | LinkKind::Backfill(_), None) => return Ok(()),
-        (LinkKind::Copy(offer), Some(role)) if (offer.tenure, offer.primary) == (role.tenure, role.primary) => offer,
-        _ => {
-            return Err(format!(
-                "the two regions do not agree yet on the primary region of {}",
-                log.name().namespace()
-            ));
-        }
-    };
-    if sender != offer.primary {
-        return Ok(());
-    }
-    match ends::compare(&log.tenure_ends(), offer) {
-        Comparison::Prefix => Ok(()),
-        Comparison::Diverged { last_common } => {
-            Err(format!("the standby has entries after {last_common} that the primary region lacks"))
-        }
+/// Both regions must agree on whether the standbys are exact copies, and of which primary.
+fn check_copy(kind: &LinkKind, log: &TopicLog) -> Result<(), String> {
+    match (kind, log.copy_role()) {
+        (LinkKind::Own | LinkKind::Backfill(_), None) => Ok(()),
+        (LinkKind::Copy(offer), Some(role)) if (offer.tenure, offer.primary) == (role.tenure, role.primary) => Ok(()),
+        _ => Err(format!("the two regions do not agree yet on the primary region of {}", log.name().namespace())),
     }
 }

@@ -205,3 +205,45 @@ fn a_random_copy_reads_as_its_source_through_takeovers_pages_keys_and_the_object
         assert_eq!(t.storage.stored_ledgers(), [], "seed {seed}");
     }
 }
+
+fn cut(t: &mut TestLog, last: Position) {
+    t.log.cut_at_close(crate::Cut { last, next_index: 9 });
+    t.log.close(t.now, &mut t.fx);
+    assert!(t.take().iter().any(|event| matches!(event, ManagedEvent::Closed)));
+    t.reopen();
+}
+
+#[test]
+fn a_cut_keeps_a_prefix_that_can_be_continued() {
+    let all: Vec<_> = (1..=12).flat_map(|ledger| [at(ledger, 0), at(ledger, 1)]).collect();
+    for kept in 0..=all.len() {
+        let mut t = keeping(ManagedOptions { inline_growth_max: 3, page_ledgers: 2, ..options() });
+        copy(&mut t, 0, &all);
+        let cursor = t.cursor("s", Position::EARLIEST);
+        t.ack_up_to(cursor, at(12, 1)).unwrap();
+        let last = all[..kept].last().copied().unwrap_or(Position::EARLIEST);
+        cut(&mut t, last);
+        assert_eq!(positions(&t), all[..kept]);
+        assert_eq!(t.log.cursor(t.by_name("s")).unwrap().mark_delete(), last);
+        assert_eq!(t.log.store().record().all_ledgers().count(), kept.div_ceil(2));
+
+        copy(&mut t, kept as u64, &all[kept..]);
+        t.reopen();
+        assert_eq!(t.numbers(all[0]), (0..24).collect::<Vec<_>>());
+    }
+}
+
+#[test]
+fn a_log_that_is_trimmed_beyond_its_cut_is_emptied_and_takes_earlier_positions() {
+    let mut t = TestLog::new(options());
+    let cursor = t.cursor("s", Position::EARLIEST);
+    copy(&mut t, 0, &[at(1, 0), at(2, 0), at(3, 0), at(4, 0)]);
+    t.ack_up_to(cursor, at(2, 0)).unwrap();
+    t.advance_time(Duration::from_secs(60));
+    assert_eq!(t.log.store().trimmed_up_to(), at(2, 0));
+
+    cut(&mut t, at(1, 0));
+    assert_eq!((positions(&t), t.log.store().record().next_index), (vec![], 9), "cut I2");
+    copy(&mut t, 0, &[at(1, 0)]);
+    assert_eq!(t.numbers(at(1, 0)), [0]);
+}

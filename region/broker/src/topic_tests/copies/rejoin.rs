@@ -1,0 +1,157 @@
+//! Tests of a former primary that returns with entries that the new one lacks.
+
+use super::transactions::{pipeline, process};
+use super::{connect_producer, copied, fail_over, log, positions, read, retaining, switch_over};
+use crate::topic_tests::mirror::run;
+use crate::topic_tests::replicated::{EAST, Regions, WEST};
+use crate::topic_tests::txn_fixture::Txn;
+use api::admin_command::{AdminReply, TopicOp};
+use api::late::{HoldReason, LateOp};
+use managed::SetName;
+use tenancy::Retention;
+use wire::pulsar::MessageMetadata;
+use wire::pulsar::command_subscribe::SubType;
+use wire::region::RegionFrame;
+
+fn lose(regions: &mut Regions, texts: &[&str]) {
+    regions.drops = |_| true;
+    regions.publish(EAST, texts);
+    fail_over(regions);
+}
+
+fn reconnect(regions: &mut Regions) {
+    regions.drops = |_| false;
+    regions.connect();
+    run(regions, 8);
+    assert_eq!(positions(regions, EAST), positions(regions, WEST));
+}
+
+/// The messages that East holds afterwards.
+fn late(regions: &mut Regions, op: LateOp) -> Vec<(HoldReason, u64)> {
+    regions.brokers[EAST].replies();
+    let mut replies = regions.brokers[EAST].topic_op(TopicOp::Late(op));
+    run(regions, 2);
+    replies.extend(regions.brokers[EAST].replies());
+    let [AdminReply::Late(status)] = &replies[..] else { panic!("{replies:?}") };
+    assert!(!status.is_publishing);
+    status.held.iter().map(|(reason, held)| (*reason, held.messages)).collect()
+}
+
+fn has_set(regions: &Regions) -> bool {
+    log(regions, EAST).ledger().store().attached(SetName::Tail).is_some()
+}
+
+#[test]
+fn the_tail_is_published_after_the_new_entries_and_the_region_can_take_over_again() {
+    let mut regions = retaining();
+    regions.publish(EAST, &["a"]);
+    lose(&mut regions, &["x", "y"]);
+    regions.publish(WEST, &["b"]);
+    reconnect(&mut regions);
+    assert_eq!(read(&mut regions, WEST, 5), ["a", "b", "x", "y"]);
+    assert!(!has_set(&regions), "rejoin I3");
+
+    regions.brokers[WEST].close(5);
+    switch_over(&mut regions, WEST);
+    regions.publish(EAST, &["c"]);
+    assert_eq!(read(&mut regions, EAST, 6), ["a", "b", "x", "y", "c"]);
+    assert!(regions.brokers.iter().all(|broker| broker.alarms.is_empty()), "{:?}", regions.brokers[EAST].alarms);
+}
+
+#[test]
+fn a_tail_that_is_sent_again_after_restarts_is_published_once() {
+    let mut regions = retaining();
+    lose(&mut regions, &["x"]);
+    regions.drops = |frame| matches!(frame, RegionFrame::AckSyncReply { payload, .. } if payload[0] == 0x61);
+    regions.connect();
+    run(&mut regions, 8);
+    assert_eq!(read(&mut regions, WEST, 5), ["x"]);
+    assert_eq!(positions(&regions, EAST), [], "rejoin I2");
+
+    regions.cut();
+    for broker in &mut regions.brokers {
+        broker.restart();
+        broker.connect(8);
+    }
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 6);
+    connect_producer(&mut regions, WEST);
+    run(&mut regions, 6);
+    assert_eq!(read(&mut regions, EAST, 6), ["x"], "publishing I1");
+    assert!(!has_set(&regions));
+}
+
+#[test]
+fn a_value_with_a_newer_one_is_held_until_it_is_dropped() {
+    let mut regions = copied(|policies| {
+        policies.retention = Some(Retention::new(-1, -1));
+        policies.compaction_threshold_bytes = Some(1 << 30);
+    });
+    let put = |regions: &mut Regions, at: usize, sequence, key: &str, value: &str| {
+        let metadata = MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() };
+        regions.brokers[at].send(1, sequence, metadata, value.as_bytes());
+        regions.settle();
+    };
+    regions.drops = |_| true;
+    put(&mut regions, EAST, 0, "k", "old");
+    put(&mut regions, EAST, 1, "other", "kept");
+    fail_over(&mut regions);
+    put(&mut regions, WEST, 2, "k", "new");
+    reconnect(&mut regions);
+
+    assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Superseded, 1)]);
+    assert_eq!(late(&mut regions, LateOp::Publish(None)), [(HoldReason::Superseded, 1)], "publishing I2");
+    assert_eq!(read(&mut regions, WEST, 5), ["new", "kept"]);
+    assert_eq!(late(&mut regions, LateOp::Drop(Some(HoldReason::Superseded))), []);
+    assert!(!has_set(&regions));
+}
+
+#[test]
+fn a_message_that_its_producer_has_sent_again_is_held() {
+    let mut regions = copied(|policies| {
+        policies.retention = Some(Retention::new(-1, -1));
+        policies.deduplication_enabled = Some(true);
+    });
+    lose(&mut regions, &["confirmed", "retried"]);
+    regions.brokers[WEST].publish(1, 1, "retried");
+    reconnect(&mut regions);
+    regions.brokers[WEST].publish(1, 1, "retried");
+    assert_eq!(read(&mut regions, WEST, 5), ["retried", "confirmed"]);
+    assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Repeated, 1)]);
+}
+
+#[test]
+fn a_late_transaction_is_published_whole_unless_it_has_acknowledged_input() {
+    let mut regions = pipeline();
+    let with_input = process(&mut regions, 0, "A");
+    let east = &mut regions.brokers[EAST];
+    let [plain, open] = [Txn::begin(east), Txn::begin(east)];
+    plain.publish(east, 1, 200, "first");
+    run(&mut regions, 1);
+
+    regions.drops = |_| true;
+    let east = &mut regions.brokers[EAST];
+    plain.publish(east, 1, 201, "second");
+    plain.commit(east);
+    with_input.commit(east);
+    open.publish(east, 1, 202, "open");
+    fail_over(&mut regions);
+    reconnect(&mut regions);
+
+    assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b", "first", "second"]);
+    assert_eq!(read(&mut regions, EAST, 5), ["a", "b", "first", "second"]);
+    assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Input, 1)]);
+    assert_eq!(late(&mut regions, LateOp::Publish(Some(HoldReason::Input))), []);
+    assert_eq!(regions.texts(WEST, 2), ["A"]);
+}
+
+#[test]
+fn a_termination_that_the_failover_has_lost_is_undone() {
+    let mut regions = retaining();
+    regions.drops = |_| true;
+    regions.brokers[EAST].topic_op(TopicOp::Terminate);
+    fail_over(&mut regions);
+    reconnect(&mut regions);
+    assert!(!log(&regions, EAST).is_terminated_durably());
+}

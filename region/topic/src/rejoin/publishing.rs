@@ -1,0 +1,286 @@
+//! The primary's side: it judges late entries, and appends those that may be published. It handles one request at a time.
+//!
+//! **States**  Watching (the request's keys and producers) → Reading (its own log since then) → Appending → Storing.
+//!
+//! **Invariants**
+//! - I1  an entry is appended only if the log shows it neither at its original position nor as a late entry.
+//! - I2  no message is appended whose key has a later value, in the log or on its way there.
+//!
+//! **Tests**  `region/broker/src/topic_tests/copies/rejoin.rs`.
+
+use super::conflicts::Conflicts;
+use super::set_aside::{YIELD_INTERVAL, read_from};
+use crate::TopicEnv;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::log::requests::{Completion, Ticket};
+use crate::log::tail::TailEntry;
+use crate::replication::copy::late_frames::{Request, Response};
+use crate::replication::links::values;
+use api::late::HoldReason;
+use base::{EntryData, Mono, Position, RegionName};
+use link::ReadFailed;
+use link::copy::ends::has_same_writer;
+use managed::Entry;
+use std::time::Duration;
+use wire::stored::StoredHead;
+
+/// Late entries that may be on their way to the disks.
+const APPENDING_MAX: usize = 256;
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The region whose entries they are.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Sender {
+    Local,
+    /// With the attempt of its link.
+    Region(RegionName, u64),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Stage {
+    /// With the number of entries that are watched.
+    Watching(usize),
+    /// After this position.
+    Reading(Position),
+    Appending,
+    /// Until the log has the messages before this index.
+    Storing(u64),
+}
+
+#[derive(Debug)]
+struct Running {
+    sender: Sender,
+    request: Request,
+    conflicts: Conflicts,
+    stage: Stage,
+    /// The messages before this index were appended before the log was watched (I2).
+    unwatched_end: u64,
+    /// For the entries that are judged.
+    holds: Vec<Option<HoldReason>>,
+    reading: Option<Ticket>,
+    paused_until: Option<Mono>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Publisher(Option<Box<Running>>);
+
+impl Publisher {
+    pub(super) fn is_idle(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// A request that gets no response is repeated.
+    pub(super) fn begin(&mut self, sender: Sender, request: Request, path: &mut DataPath) {
+        if let Some(running) = &mut self.0 {
+            let is_same_region = matches!((&running.sender, &sender), (Sender::Region(own, _), Sender::Region(other, _)) if own == other);
+            if is_same_region && running.request.number == request.number {
+                running.sender = sender;
+            }
+            return;
+        }
+        if !path.log.is_copy_primary() {
+            return;
+        }
+        let settings = path.log.settings();
+        let has_keys = path.log.keeps_latest_values() || path.subs.by_id.values().any(|sub| settings.is_table(sub));
+        let conflicts = Conflicts::new(has_keys, &path.log);
+        path.log.watch_adds(true);
+        self.0 = Some(Box::new(Running {
+            sender,
+            request,
+            conflicts,
+            stage: Stage::Watching(0),
+            unwatched_end: path.publishing.queue.next_index,
+            holds: Vec::new(),
+            reading: None,
+            paused_until: None,
+        }));
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.0.as_ref()?.paused_until
+    }
+
+    pub(super) fn awaits(&self, ticket: Ticket) -> bool {
+        self.0.as_ref().is_some_and(|running| running.reading == Some(ticket))
+    }
+
+    pub(super) fn complete(&mut self, done: Completion, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(running) = &mut self.0 {
+            running.reading = None;
+            running.handle_read(values::completed(done, log), log, env);
+        }
+    }
+
+    /// Returns the response once all that it has appended is durable.
+    ///
+    /// # Errors
+    /// The reason why the caller must abort the topic.
+    pub(super) fn advance(
+        &mut self,
+        path: &mut DataPath,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<Option<(Sender, Response)>, String> {
+        let Some(running) = &mut self.0 else { return Ok(None) };
+        let is_done = running.advance(path, env)?;
+        let Some(ended) = self.0.take_if(|_| is_done) else { return Ok(None) };
+        path.log.watch_adds(false);
+        let response =
+            Response { number: ended.request.number, holds: ended.holds, end: path.log.chain().last_stored() };
+        Ok(Some((ended.sender, response)))
+    }
+}
+
+impl Running {
+    fn advance(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) -> Result<bool, String> {
+        self.paused_until.take_if(|until| *until <= env.now.mono);
+        loop {
+            let mut cost = 0;
+            if !matches!(self.stage, Stage::Watching(_)) {
+                for data in path.log.take_watched_adds() {
+                    self.conflicts.observe(Position::LATEST, &data, &mut cost); // I2
+                }
+            }
+            if self.reading.is_some() || self.paused_until.is_some() {
+                return Ok(false);
+            }
+            if env.out.work.is_spent() {
+                self.paused_until = Some(env.now.mono + YIELD_INTERVAL);
+                return Ok(false);
+            }
+
+            let log = &mut path.log;
+            match self.stage {
+                Stage::Watching(count) => self.watch(count, log, &mut cost),
+                Stage::Reading(after) if self.conflicts.needs_more() && after < log.chain().last_confirmed() => {
+                    match read_from(after.next(), log, env.now) {
+                        Ok(result) => self.handle_read(result, log, env),
+                        Err(ticket) => self.reading = Some(ticket),
+                    }
+                }
+                Stage::Reading(_) if log.state().next_index < self.unwatched_end => return Ok(false),
+                Stage::Reading(_) => self.stage = Stage::Appending,
+                Stage::Appending if self.holds.len() == self.request.entries.len() => {
+                    self.stage = Stage::Storing(path.publishing.queue.next_index);
+                }
+                // Only the recovery says which transactions the log shows.
+                Stage::Appending if log.awaits_commits() || !log.may_change(env.core) => return Ok(false),
+                Stage::Appending if log.ledger().appender().pending() >= APPENDING_MAX => return Ok(false),
+                Stage::Appending if log.is_journal_full(env) => self.paused_until = Some(env.now.mono + RETRY_INTERVAL),
+                Stage::Appending => {
+                    let hold = self.publish_next(path, &mut cost, env)?;
+                    self.holds.push(hold);
+                }
+                // The standbys get only what has its fsync.
+                Stage::Storing(end) => return Ok(end <= log.state().next_index),
+            }
+            env.out.work.add(1 + (cost >> 10) as u64);
+        }
+    }
+
+    fn watch(&mut self, count: usize, log: &TopicLog, cost: &mut usize) {
+        if let Some(entry) = self.request.entries.get(count) {
+            if !log.state().late.contains(entry.origin.position) {
+                self.conflicts.watch(entry, cost);
+            }
+            self.stage = Stage::Watching(count + 1);
+            return;
+        }
+        let first = self.request.entries.iter().map(|entry| entry.origin.position).min();
+        self.stage = Stage::Reading(first.unwrap_or(Position::LATEST));
+    }
+
+    fn handle_read(&mut self, result: Result<Vec<Entry>, ReadFailed>, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let Ok(entries) = result else {
+            self.paused_until = Some(env.now.mono + RETRY_INTERVAL);
+            return;
+        };
+        let mut cost = 0;
+        for entry in entries.iter().filter(|entry| !entry.data.head.is_empty() && !log.is_aborted(entry.position)) {
+            self.conflicts.observe(entry.position, &entry.data, &mut cost);
+        }
+        env.out.work.add((entries.len() + (cost >> 10)) as u64);
+        self.stage = Stage::Reading(entries.last().map_or_else(|| log.chain().last_confirmed(), |last| last.position));
+    }
+
+    /// Returns the reason why the sender must keep the entry, if any.
+    fn publish_next(
+        &self,
+        path: &mut DataPath,
+        cost: &mut usize,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<Option<HoldReason>, String> {
+        let entry = &self.request.entries[self.holds.len()];
+        let log = &mut path.log;
+        if log.state().late.contains(entry.origin.position) {
+            // The other messages of a batch stay held when only some were published.
+            return Ok(entry.hold.filter(|reason| *reason == HoldReason::Superseded)); // I1
+        }
+        if is_shown_in_place(entry, log) {
+            return Ok(None); // I1
+        }
+        if let Some(reason) = self.reason_to_hold(entry, log, env) {
+            return Ok(Some(reason));
+        }
+
+        // Compaction may have removed the tombstone of a key. Only an operator can accept that risk.
+        let is_uncertain = !self.request.is_forced && log.chain().dropped_up_to() > entry.origin.position;
+        let superseded = self.conflicts.superseded(entry, cost);
+        let is_current = |message: &Option<bool>| message.is_none_or(|is_superseded| !is_superseded && !is_uncertain);
+        let current: Vec<u32> =
+            superseded.iter().zip(0..).filter(|(message, _)| is_current(message)).map(|(_, index)| index).collect();
+        let is_whole = current.len() == superseded.len();
+        let data = match &current[..] {
+            _ if is_whole => Some(entry.data.clone()),
+            [] => None,
+            indexes => storage_index::keys::only_messages(entry.data.clone(), indexes, cost).ok(), // I2
+        };
+        if let Some(data) = data {
+            let marked = mark(entry, data, cost, env);
+            path.publishing.append_late(marked, entry.origin, log, env)?;
+        }
+        Ok((!is_whole).then_some(HoldReason::Superseded))
+    }
+
+    fn reason_to_hold(&self, entry: &TailEntry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<HoldReason> {
+        if log.terminated().is_some() {
+            return Some(HoldReason::Terminated);
+        }
+        if self.request.is_forced {
+            return None;
+        }
+        let copies = env.core.log_copies(log.name().namespace()).unwrap_or_default();
+        let original = entry.origin.position;
+        let is_unknown = self.conflicts.has_producer(entry) && log.chain().dropped_up_to() > original;
+        let reasons = [
+            (copies.is_lossless_since(original.ledger.tenure()), HoldReason::Unconfirmed),
+            (copies.holds_late_messages, HoldReason::Policy),
+            (is_unknown || self.conflicts.is_repeated(entry), HoldReason::Repeated),
+        ];
+        entry.hold.or_else(|| reasons.into_iter().find(|(applies, _)| *applies).map(|(_, reason)| reason))
+    }
+}
+
+/// Whether the log has the entry at its original position, as part of a message that consumers get.
+fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
+    let position = entry.origin.position;
+    if entry.is_in_txn {
+        return log.chain().contains(position) && !log.is_aborted(position);
+    }
+    // The last chunks of a divided message are not there, and the first ones cannot tell that.
+    !entry.is_chunk && log.tenure_ends().into_iter().any(|end| has_same_writer(end, position) && position <= end)
+}
+
+/// With the mark of a late message, unless it has that or cannot get it.
+fn mark(entry: &TailEntry, data: EntryData, cost: &mut usize, env: &TopicEnv<'_>) -> EntryData {
+    if StoredHead::late_origin_of(&entry.data.head).is_some() {
+        return data;
+    }
+    let origin = entry.origin.position.ledger.region();
+    let own = (origin == env.core.options.region).then_some(&env.core.options.region_name);
+    let name = own.or_else(|| env.core.region_names.get(&origin)).map_or("unknown", RegionName::as_str);
+    let bytes_max = env.core.options.message_bytes_max as usize;
+    let marked = entry::late::mark_to_store(&data, name, cost);
+    marked.filter(|marked| entry::late::fits(marked, &data, bytes_max)).unwrap_or(data)
+}

@@ -1,0 +1,275 @@
+//! One pass over the set of a log's tail: it has entries published or drops them, and replaces the set by those that stay held.
+//!
+//! Nothing is stored before its end. After a crash it begins again, and the primary skips what it has published.
+
+use super::Step;
+use super::publishing::{Publisher, Sender};
+use super::writer::TailWriter;
+use crate::TopicEnv;
+use crate::call::reply::{fail, reply};
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::log::requests::{Completion, Requester, Ticket};
+use crate::log::tail::{TailEntry, TailState};
+use crate::replication::copy::late_frames::{Request, Response};
+use crate::replication::links::send;
+use api::admin_command::{AdminReply, FailureKind};
+use api::io::AdminId;
+use api::late::{HoldReason, LateOp, LateStatus};
+use base::{EntryData, LedgerId, Mono, Position};
+use managed::{AttachmentRequest, AttachmentResponse};
+use std::collections::VecDeque;
+use std::time::Duration;
+use wire::region::RegionFrame;
+
+/// The primary may read its log once for each request, so a usual tail is one.
+const REQUEST_BYTES: usize = 4 << 20;
+const REQUEST_ENTRIES: usize = 20_000;
+const READ_ENTRIES: u32 = 1_000;
+const READ_BYTES: u32 = 1 << 20;
+/// The wait for a response doubles.
+const RESEND_MIN: Duration = Duration::from_millis(500);
+const RESEND_MAX: Duration = Duration::from_secs(8);
+/// An operator's request fails after this time without a response.
+const OPERATOR_WAIT_MAX: Duration = Duration::from_secs(25);
+
+#[derive(Debug)]
+enum Stage {
+    Idle,
+    Reading(Ticket),
+    Asking {
+        request: Request,
+        since: Mono,
+        sent: Option<(u64, Mono)>,
+    },
+    /// Until this region's log has the published entries.
+    AwaitingCopy,
+    Committing(Ticket),
+    Ended(Result<(), String>),
+}
+
+#[derive(Debug)]
+pub(super) struct Sending {
+    /// `None`: the entries are sent that no primary has judged.
+    operator: Option<(AdminId, LateOp)>,
+    stage: Stage,
+    /// The ledgers that are left, each with the number of its entries, and the next entry of the first.
+    ledgers: VecDeque<(LedgerId, u64)>,
+    next_entry: u64,
+    batch: Vec<TailEntry>,
+    batch_bytes: usize,
+    last_request: u64,
+    writer: TailWriter,
+    /// The state of the new set.
+    state: TailState,
+    /// The messages that the new set lacks.
+    removed: u64,
+    published_up_to: Position,
+}
+
+impl Sending {
+    pub(super) fn new(operator: Option<(AdminId, LateOp)>, log: &TopicLog) -> Self {
+        Self {
+            operator,
+            stage: Stage::Idle,
+            ledgers: log.tail_ledgers().into(),
+            next_entry: 0,
+            batch: Vec::new(),
+            batch_bytes: 0,
+            last_request: 0,
+            writer: TailWriter::default(),
+            state: TailState { failover: log.tail_state().failover, ..TailState::default() },
+            removed: 0,
+            published_up_to: Position::EARLIEST,
+        }
+    }
+
+    /// Whether the primary has responded about every entry.
+    pub(super) fn is_judged(&self) -> bool {
+        matches!(self.stage, Stage::AwaitingCopy | Stage::Committing(_) | Stage::Ended(Ok(())))
+    }
+
+    pub(super) fn abandon(mut self, reason: &str, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        std::mem::take(&mut self.writer).discard(log, env.now);
+        self.fail_request(reason, env);
+    }
+
+    pub(super) fn fail_request(self, reason: &str, env: &mut TopicEnv<'_>) {
+        if let Some((id, _)) = self.operator {
+            fail(
+                env.out,
+                id,
+                FailureKind::Unavailable,
+                format!("{reason}; repeat the command, which publishes nothing twice"),
+            );
+        }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        let Stage::Asking { since, sent, .. } = &self.stage else { return None };
+        let give_up_at = self.operator.map(|_| *since + OPERATOR_WAIT_MAX);
+        base::earliest(sent.map(|(_, resend_at)| resend_at), give_up_at)
+    }
+
+    pub(super) fn complete(&mut self, done: Completion) {
+        let ticket = done.ticket();
+        let Completion::Attachment { result, .. } = done else { return };
+        if self.writer.awaits(ticket) {
+            return self.writer.complete(ticket, result);
+        }
+        if !matches!(self.stage, Stage::Reading(awaited) | Stage::Committing(awaited) if awaited == ticket) {
+            return;
+        }
+        self.stage = match result {
+            Ok(AttachmentResponse::Read { entries, .. }) => self.take_entries(entries),
+            Ok(_) => Stage::Ended(Ok(())),
+            Err(error) => Stage::Ended(Err(error.to_string())),
+        };
+    }
+
+    fn take_entries(&mut self, entries: Vec<EntryData>) -> Stage {
+        self.next_entry += entries.len() as u64;
+        for EntryData { head, body, .. } in entries {
+            let Some(entry) = TailEntry::decode(head, body) else {
+                return Stage::Ended(Err(
+                    "an entry of its set is damaged, or was written by a later version".to_owned()
+                ));
+            };
+            let is_selected = |reason: Option<HoldReason>| reason.is_none() || reason == entry.hold;
+            match (self.operator, entry.hold) {
+                (Some((_, LateOp::Drop(reason))), _) if is_selected(reason) => self.removed += entry.messages(),
+                (Some((_, LateOp::Publish(reason))), _) if is_selected(reason) => self.add_to_batch(entry),
+                (_, Some(reason)) if entry.is_judged => self.keep(entry, reason),
+                _ => self.add_to_batch(entry),
+            }
+        }
+        Stage::Idle
+    }
+
+    fn add_to_batch(&mut self, entry: TailEntry) {
+        self.batch_bytes += entry.data.len();
+        self.batch.push(entry);
+    }
+
+    fn keep(&mut self, entry: TailEntry, reason: HoldReason) {
+        self.state.count_held(reason, &entry);
+        self.writer.push(&TailEntry { is_judged: true, hold: Some(reason), ..entry });
+    }
+
+    pub(super) fn handle_response(&mut self, response: Response) {
+        let is_awaited =
+            |request: &Request| (request.number, request.entries.len()) == (response.number, response.holds.len());
+        let entries = match &mut self.stage {
+            Stage::Asking { request, .. } if is_awaited(request) => std::mem::take(&mut request.entries),
+            _ => return,
+        };
+        self.stage = Stage::Idle;
+        self.published_up_to = self.published_up_to.max(response.end);
+        for (entry, hold) in entries.into_iter().zip(response.holds) {
+            match hold {
+                Some(reason) => self.keep(entry, reason),
+                None => self.removed += entry.messages(),
+            }
+        }
+    }
+
+    pub(super) fn advance(&mut self, path: &mut DataPath, publisher: &mut Publisher, env: &mut TopicEnv<'_>) -> Step {
+        loop {
+            if let Err(reason) = self.writer.pump(&mut path.log, env.now) {
+                return Step::Failed(reason);
+            }
+            match &self.stage {
+                Stage::Idle if !self.writer.has_room() => return Step::Continues,
+                Stage::Idle => self.stage = self.next_stage(&mut path.log, env),
+                Stage::Asking { since, .. }
+                    if self.operator.is_some() && *since + OPERATOR_WAIT_MAX <= env.now.mono =>
+                {
+                    return Step::Failed("the primary region has not responded".to_owned());
+                }
+                Stage::Asking { .. } => {
+                    self.ask(path, publisher, env);
+                    return Step::Continues;
+                }
+                Stage::AwaitingCopy if !has_copied(self.published_up_to, &path.log) => return Step::Continues, // `rejoin` I3
+                Stage::AwaitingCopy => match self.writer.finish(&mut path.log, env.now) {
+                    Some(ledgers) => {
+                        self.stage = Stage::Committing(path.log.commit_tail(env.now, ledgers, &self.state))
+                    }
+                    None => return Step::Continues,
+                },
+                Stage::Reading(_) | Stage::Committing(_) => return Step::Continues,
+                Stage::Ended(Err(reason)) => return Step::Failed(reason.clone()),
+                Stage::Ended(Ok(())) => {
+                    self.report(&path.log, env);
+                    return Step::Done;
+                }
+            }
+        }
+    }
+
+    fn next_stage(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) -> Stage {
+        while self.ledgers.pop_front_if(|(_, entries)| *entries <= self.next_entry).is_some() {
+            self.next_entry = 0;
+        }
+        let is_full = self.batch_bytes >= REQUEST_BYTES || self.batch.len() >= REQUEST_ENTRIES;
+        match self.ledgers.front() {
+            Some(&(ledger, _)) if !is_full => {
+                let first = self.next_entry;
+                let read = AttachmentRequest::Read { ledger, first, entries_max: READ_ENTRIES, bytes_max: READ_BYTES };
+                Stage::Reading(Ticket::Context(log.request_attachment(Requester::Rejoin, env.now, read)))
+            }
+            None if self.batch.is_empty() => Stage::AwaitingCopy,
+            Some(_) | None => {
+                // A response to an earlier pass must not match.
+                self.last_request = (self.last_request + 1).max(env.now.wall_ms << 10);
+                self.batch_bytes = 0;
+                let entries = std::mem::take(&mut self.batch);
+                let request = Request { number: self.last_request, is_forced: self.operator.is_some(), entries };
+                Stage::Asking { request, since: env.now.mono, sent: None }
+            }
+        }
+    }
+
+    /// Sends the request on each new attempt of this region's link, and again after a pause.
+    fn ask(&mut self, path: &mut DataPath, publisher: &mut Publisher, env: &mut TopicEnv<'_>) {
+        let Stage::Asking { request, since, sent } = &mut self.stage else { return };
+        if path.log.is_copy_primary() {
+            if publisher.is_idle() {
+                publisher.begin(Sender::Local, request.clone(), path);
+            }
+            return;
+        }
+        let now = env.now.mono;
+        let primary = path.log.copy_role().and_then(|role| env.core.region_names.get(&role.primary));
+        let streaming = |to| Some((to, path.replication.links.out.get(to)?.sender.as_ref()?.streaming_link()?));
+        let Some((to, link)) = primary.and_then(streaming) else {
+            *sent = None;
+            return;
+        };
+        if sent.is_none_or(|(used, resend_at)| used != link || resend_at <= now) {
+            *sent = Some((link, now + now.since(*since).clamp(RESEND_MIN, RESEND_MAX)));
+            send(env.out, to, RegionFrame::AckSync { link, payload: request.encode() });
+        }
+    }
+
+    fn report(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let held = std::mem::take(&mut self.state.held);
+        if let Some((id, _)) = self.operator.take() {
+            let status = LateStatus { is_publishing: false, held, removed: self.removed };
+            return reply(env.out, id, AdminReply::Late(Box::new(status)));
+        }
+        let messages: u64 = held.values().map(|held| held.messages).sum();
+        if messages > 0 {
+            env.out.alarm(format!(
+                "{} holds {} that the primary region lacks: see `meridian geo late`",
+                log.name(),
+                parity::pluralize(messages, "late message")
+            ));
+        }
+    }
+}
+
+/// The primary may have trimmed the entries before this region's copy began.
+fn has_copied(end: Position, log: &TopicLog) -> bool {
+    log.chain().last_stored().max(log.primary_view().map_or(Position::EARLIEST, |view| view.state.dropped)) >= end
+}

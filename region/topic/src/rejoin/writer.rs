@@ -1,0 +1,104 @@
+//! Writes one new ledger for the set of a log's tail. It is created with the first entry.
+
+use crate::log::TopicLog;
+use crate::log::requests::{Requester, Ticket};
+use crate::log::tail::TailEntry;
+use base::{EntryData, LedgerId, Now};
+use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, SetName};
+use std::collections::{BTreeSet, VecDeque};
+
+const IN_FLIGHT_MAX: usize = 64;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Draft {
+    #[default]
+    Absent,
+    Creating,
+    Open(LedgerId),
+    Closing(LedgerId),
+    Closed(LedgerId),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct TailWriter {
+    draft: Draft,
+    queued: VecDeque<EntryData>,
+    pending: BTreeSet<Ticket>,
+    error: Option<String>,
+}
+
+impl TailWriter {
+    pub(super) fn push(&mut self, entry: &TailEntry) {
+        self.queued.push_back(entry.encode());
+    }
+
+    /// Whether the caller may read further entries.
+    pub(super) fn has_room(&self) -> bool {
+        self.queued.is_empty()
+    }
+
+    pub(super) fn awaits(&self, ticket: Ticket) -> bool {
+        self.pending.contains(&ticket)
+    }
+
+    pub(super) fn complete(&mut self, ticket: Ticket, result: Result<AttachmentResponse, AttachmentError>) {
+        self.pending.remove(&ticket);
+        match result {
+            Ok(AttachmentResponse::Created { ledger }) => self.draft = Draft::Open(ledger),
+            Ok(AttachmentResponse::Closed { ledger, .. }) => self.draft = Draft::Closed(ledger),
+            Ok(_) => (),
+            Err(error) => self.error = Some(error.to_string()),
+        }
+    }
+
+    /// Sends the queued entries.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub(super) fn pump(&mut self, log: &mut TopicLog, now: Now) -> Result<(), String> {
+        if let Some(error) = self.error.take() {
+            return Err(error);
+        }
+        match self.draft {
+            Draft::Absent if !self.queued.is_empty() => {
+                self.draft = Draft::Creating;
+                self.request(AttachmentRequest::Create { set: SetName::Tail }, log, now);
+            }
+            Draft::Open(ledger) => {
+                while self.pending.len() < IN_FLIGHT_MAX
+                    && let Some(data) = self.queued.pop_front()
+                {
+                    self.request(AttachmentRequest::Append { ledger, data }, log, now);
+                }
+            }
+            Draft::Absent | Draft::Creating | Draft::Closing(_) | Draft::Closed(_) => (),
+        }
+        Ok(())
+    }
+
+    /// Called after the last entry, until it returns the ledger that can be committed, if there was any entry.
+    pub(super) fn finish(&mut self, log: &mut TopicLog, now: Now) -> Option<Vec<LedgerId>> {
+        match self.draft {
+            _ if !self.queued.is_empty() => None,
+            Draft::Absent => Some(Vec::new()),
+            Draft::Open(ledger) => {
+                self.draft = Draft::Closing(ledger);
+                self.request(AttachmentRequest::Close { ledger }, log, now);
+                None
+            }
+            Draft::Creating | Draft::Closing(_) => None,
+            Draft::Closed(ledger) => Some(vec![ledger]),
+        }
+    }
+
+    /// Deletes the ledger unless it is committed. One that is still being created is deleted when the log closes.
+    pub(super) fn discard(self, log: &mut TopicLog, now: Now) {
+        if let Draft::Open(ledger) | Draft::Closing(ledger) | Draft::Closed(ledger) = self.draft {
+            log.request_attachment(Requester::Rejoin, now, AttachmentRequest::Discard { ledger });
+        }
+    }
+
+    fn request(&mut self, request: AttachmentRequest, log: &mut TopicLog, now: Now) {
+        self.pending.insert(Ticket::Context(log.request_attachment(Requester::Rejoin, now, request)));
+    }
+}

@@ -1,0 +1,76 @@
+//! The frames with which a standby has its late messages published. They use the standby's own link. Numbers are LEB128.
+//!
+//! | Frame | Payload |
+//! |---|---|
+//! | `AckSync` | `61`, the request's number, `01` for an operator's and otherwise `00`; for each entry its head and body, each after its length |
+//! | `AckSyncReply` | `61`, the response as JSON |
+
+use crate::log::tail::TailEntry;
+use api::late::HoldReason;
+use base::{Position, varint};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+const MARKER: u8 = 0x61;
+
+/// Asks the primary to publish entries. It is repeated until its response arrives.
+#[derive(Clone, Debug)]
+pub struct Request {
+    pub(crate) number: u64,
+    /// An operator wants them published despite their reasons.
+    pub(crate) is_forced: bool,
+    pub(crate) entries: Vec<TailEntry>,
+}
+
+impl Request {
+    pub(crate) fn encode(&self) -> Bytes {
+        let mut out = vec![MARKER];
+        varint::put(&mut out, self.number);
+        out.push(self.is_forced.into());
+        for data in self.entries.iter().map(TailEntry::encode) {
+            for part in [data.head, data.body] {
+                varint::put(&mut out, part.len() as u64);
+                out.extend_from_slice(&part);
+            }
+        }
+        out.into()
+    }
+
+    /// `None` for any other payload.
+    pub(crate) fn decode(payload: &[u8]) -> Option<Self> {
+        let rest = &mut payload.strip_prefix(&[MARKER])?;
+        let number = varint::take(rest).ok()?;
+        let is_forced = *rest.split_off_first()? == 1;
+        let mut entries = Vec::new();
+        while !rest.is_empty() {
+            entries.push(TailEntry::decode(take_sized(rest)?, take_sized(rest)?)?);
+        }
+        Some(Self { number, is_forced, entries })
+    }
+}
+
+fn take_sized(rest: &mut &[u8]) -> Option<Bytes> {
+    let length = usize::try_from(varint::take(rest).ok()?).ok()?;
+    rest.split_off(..length).map(Bytes::copy_from_slice)
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Response {
+    pub(crate) number: u64,
+    /// For each entry, unless the primary's log has it now.
+    pub(crate) holds: Vec<Option<HoldReason>>,
+    /// The log has those entries up to here.
+    pub(crate) end: Position,
+}
+
+impl Response {
+    pub(crate) fn encode(&self) -> Bytes {
+        // Numbers and names always serialise.
+        [&[MARKER][..], &serde_json::to_vec(self).unwrap_or_default()].concat().into()
+    }
+
+    /// `None` for any other payload.
+    pub(crate) fn decode(payload: &[u8]) -> Option<Self> {
+        serde_json::from_slice(payload.strip_prefix(&[MARKER])?).ok()
+    }
+}
