@@ -35,7 +35,7 @@ pub enum AutoFailoverState {
 pub struct FailoverSettings {
     /// How long the primary may be silent.
     pub timeout_ms: u64,
-    /// How far the elected standby may be behind, in seconds.
+    /// How far the elected standby may be behind, in seconds. 0 needs standbys that are exact copies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_loss_s: Option<u32>,
     /// Regions and witnesses.
@@ -120,9 +120,7 @@ impl FailoverSettings {
     pub fn check(&self) -> Result<(), AutoFailoverError> {
         match self.voters.len() {
             _ if !TIMEOUT_MS.contains(&self.timeout_ms) => Err(AutoFailoverError::Timeout),
-            _ if self.max_loss_s.is_some_and(|seconds| !MAX_LOSS_S.contains(&seconds)) => {
-                Err(AutoFailoverError::MaxLoss)
-            }
+            _ if self.max_loss_s.is_some_and(|seconds| seconds > *MAX_LOSS_S.end()) => Err(AutoFailoverError::MaxLoss),
             voters if !VOTERS.contains(&voters) => Err(AutoFailoverError::Voters(voters)),
             _ => Ok(()),
         }
@@ -132,13 +130,20 @@ impl FailoverSettings {
         Duration::from_millis(self.timeout_ms)
     }
 
+    /// Whether clients see only what every standby has that may be elected.
+    pub fn is_lossless(&self) -> bool {
+        self.max_loss_s == Some(0)
+    }
+
+    /// How far a standby may be behind without delaying a receipt.
     pub fn max_loss(&self) -> Option<Duration> {
-        self.max_loss_s.map(|seconds| Duration::from_secs(seconds.into()))
+        self.max_loss_s.filter(|_| !self.is_lossless()).map(|seconds| Duration::from_secs(seconds.into()))
     }
 
     /// The stricter of a topic's policy and the largest loss, and how long a standby may block receipts under it before it is barred.
     pub fn durability(&self, policy: GeoDurability) -> (GeoDurability, Duration) {
         match (policy, self.max_loss_s) {
+            (_, Some(0)) => (GeoDurability::Sync { regions: 1 }, self.timeout()),
             (GeoDurability::Bounded { seconds }, Some(loss)) if seconds <= loss => (policy, self.timeout()),
             (GeoDurability::Async | GeoDurability::Bounded { .. }, Some(seconds)) => {
                 (GeoDurability::Bounded { seconds }, Duration::ZERO)

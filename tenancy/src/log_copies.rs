@@ -55,6 +55,13 @@ impl LogCopies {
         Self { tenure, gaps, failover: tenure, lossy_failover: tenure, ..self }
     }
 
+    /// Like [`Self::after_failover`], for an election. Only a majority knows that its standby has not been barred.
+    #[must_use]
+    pub(crate) fn after_election(self, before: u64, term: u64, is_lossless: bool) -> Self {
+        let next = self.after_failover(before, term, ELECTION_GAP);
+        if is_lossless { Self { lossy_failover: self.lossy_failover, ..next } } else { next }
+    }
+
     #[must_use]
     pub(crate) fn after_switchover(self) -> Self {
         Self { tenure: self.tenure.next(), ..self }

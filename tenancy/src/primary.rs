@@ -16,7 +16,7 @@
 //!
 //! **Tests**  `tests/primary.rs`.
 
-use crate::{AutoFailover, AutoFailoverError, ELECTION_GAP, ElectionResult, FAILOVER_GAP, LogCopies};
+use crate::{AutoFailover, AutoFailoverError, ElectionResult, FAILOVER_GAP, FailoverSettings, LogCopies};
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 
@@ -156,11 +156,20 @@ impl PrimaryRecord {
     /// # Errors
     /// [`PrimaryError::OutOfRange`] if the record could have no successor, or the limit that its automatic failover exceeds.
     pub fn check(&self) -> Result<(), PrimaryError> {
-        self.auto_failover.iter().try_for_each(|auto| auto.settings.check())?;
+        self.auto_failover.iter().try_for_each(|auto| self.check_settings(&auto.settings))?;
         if self.term < COUNT_MAX && self.step < COUNT_MAX {
             return Ok(());
         }
         Err(PrimaryError::OutOfRange { term: self.term, step: self.step })
+    }
+
+    /// # Errors
+    /// The limit that an automatic failover of this namespace would exceed.
+    pub fn check_settings(&self, settings: &FailoverSettings) -> Result<(), AutoFailoverError> {
+        if settings.is_lossless() && self.copies.is_none() {
+            return Err(AutoFailoverError::MaxLoss);
+        }
+        settings.check()
     }
 
     /// The record after a change.
@@ -257,6 +266,7 @@ impl PrimaryRecord {
     /// # Errors
     /// Unless that region is the primary of a protected namespace (I3).
     pub fn with_auto_failover(&self, own: &RegionName, auto: AutoFailover) -> Result<Self, PrimaryError> {
+        self.check_settings(&auto.settings)?;
         match &self.home {
             Some(home) if home != own => Err(PrimaryError::NotPrimary { home: home.clone() }),
             Some(_) if self.allows_auto_failover() => Ok(Self { auto_failover: Some(Box::new(auto)), ..self.clone() }),
@@ -277,7 +287,8 @@ impl PrimaryRecord {
             }
             false => auto.clone(),
         });
-        let after_move = |copies: LogCopies| copies.after_failover(self.term, term, ELECTION_GAP);
+        let is_lossless = self.auto_failover.as_ref().is_some_and(|auto| auto.settings.is_lossless());
+        let after_move = |copies: LogCopies| copies.after_election(self.term, term, is_lossless);
         Self {
             term,
             copies: if is_move { self.copies.map(after_move) } else { self.copies },

@@ -2,10 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
-use base::{RegionId, RegionName};
+use base::{RegionId, RegionName, Tenure};
 use tenancy::{
-    AutoFailover, AutoFailoverError, AutoFailoverState, FailoverSettings, GeoDurability, PrimaryAuthor, PrimaryError,
-    PrimaryRecord, PrimaryTransition, Publishers, Standby,
+    AutoFailover, AutoFailoverError, AutoFailoverState, ElectionResult, FailoverSettings, GeoDurability, LogCopies,
+    PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, Standby,
 };
 
 fn region(name: &str) -> RegionName {
@@ -37,10 +37,29 @@ fn apply(
 }
 
 #[test]
+fn no_loss_needs_exact_copies_and_only_an_election_counts_as_lossless() {
+    let auto = AutoFailover::start(None, FailoverSettings { max_loss_s: Some(0), ..settings() }, 1).unwrap();
+    assert_eq!(auto.settings.durability(GeoDurability::Async).0, GeoDurability::Sync { regions: 1 });
+    assert_eq!(running().with_auto_failover(&region("east"), auto.clone()), Err(AutoFailoverError::MaxLoss.into()));
+
+    let record = PrimaryRecord { copies: Some(LogCopies::new(0)), ..running() };
+    let record = record.with_auto_failover(&region("east"), auto).unwrap();
+    let election =
+        ElectionResult { from: region("east"), to: region("west"), at_ms: 2, silent_ms: 5_000, votes: [].into() };
+    let elected = record.elected(1, election, RegionId(2));
+    assert!(elected.copies.unwrap().is_lossless_since(Tenure(0)));
+    let forced = apply(&elected, "east", PrimaryTransition::Failover { home: region("east") }, None).unwrap();
+    assert!(!forced.copies.unwrap().is_lossless_since(Tenure(0)));
+}
+
+#[test]
 fn settings_are_checked_and_change_only_during_a_pause() {
     let start = |current, settings| AutoFailover::start(current, settings, 9);
     assert_eq!(start(None, FailoverSettings { timeout_ms: 1_999, ..settings() }), Err(AutoFailoverError::Timeout));
-    assert_eq!(start(None, FailoverSettings { max_loss_s: Some(0), ..settings() }), Err(AutoFailoverError::MaxLoss));
+    assert_eq!(
+        start(None, FailoverSettings { max_loss_s: Some(86_401), ..settings() }),
+        Err(AutoFailoverError::MaxLoss)
+    );
     assert_eq!(
         start(None, FailoverSettings { voters: ["a", "b"].map(region).into(), ..settings() }),
         Err(AutoFailoverError::Voters(2))

@@ -459,6 +459,6 @@ impl Region {
 fn auto_failover(options: &Options) -> Option<AutoFailover> {
     let auto = options.geo.primary.auto_failover?;
     let voters = (0..options.regions).map(parse_region).collect();
-    AutoFailover::start(None, FailoverSettings { timeout_ms: auto.timeout_ms, max_loss_s: auto.max_loss_s, voters }, 0)
-        .ok()
+    let max_loss_s = if auto.is_sync && options.geo.primary.has_copies { Some(0) } else { auto.max_loss_s };
+    AutoFailover::start(None, FailoverSettings { timeout_ms: auto.timeout_ms, max_loss_s, voters }, 0).ok()
 }

@@ -8,6 +8,7 @@
 mod auto_failover;
 mod check;
 mod emptied;
+mod late;
 mod migration;
 mod migration_report;
 mod primary;
@@ -55,6 +56,10 @@ pub(crate) enum GeoCommand {
     Failover(migration::FailoverArgs),
     /// Return to a recovered region: it catches up, is verified, and becomes the primary again
     Failback(migration::SwitchoverArgs),
+    /// List, publish or drop the late messages that former primary regions hold
+    // No command makes standbys exact copies yet (ADR 0065), and only those hold messages.
+    #[command(hide = true)]
+    Late(late::LateArgs),
     /// Give a namespace a primary region: other regions redirect its clients there
     SetPrimary(primary::SetArgs),
     /// Remove the primary region of a namespace: every region serves its own clients
@@ -87,6 +92,7 @@ pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
         GeoCommand::Switchover(args) => migration::switchover(&args, MoveKind::Switchover),
         GeoCommand::Failover(args) => migration::failover(&args),
         GeoCommand::Failback(args) => migration::switchover(&args, MoveKind::Failback),
+        GeoCommand::Late(args) => late::run(&args),
         GeoCommand::SetPrimary(args) => primary::set(&args),
         GeoCommand::RemovePrimary(args) => primary::remove(&args),
     }

@@ -7,6 +7,7 @@
 
 pub(crate) mod emptied;
 pub(crate) mod failover;
+pub(crate) mod late;
 pub(crate) mod primaries;
 pub(crate) mod protection;
 pub(crate) mod readiness;

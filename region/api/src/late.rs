@@ -55,6 +55,7 @@ impl HoldReason {
 
 /// An operation on the late messages that this region holds for a topic. Without a reason, it applies to all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "do", content = "reason", rename_all = "lowercase")]
 pub enum LateOp {
     List,
     Publish(Option<HoldReason>),

@@ -313,8 +313,9 @@ fn within(left: &AckSet, messages: u32) -> u32 {
 
 /// The region that an entry came from; `None` when it was published here, or in a region that is no longer registered.
 fn origin_of<'e>(entry: &Entry, env: &Env<'e>) -> Option<&'e RegionName> {
-    let origin = StoredHead::decode(&entry.data.head).ok()?.origin?;
-    env.regions.get(&origin.region)
+    let replicated = StoredHead::decode(&entry.data.head).ok()?.origin.map(|origin| origin.region);
+    let late = || Some(StoredHead::late_origin_of(&entry.data.head)?.position.ledger.region());
+    env.regions.get(&replicated.or_else(late)?)
 }
 
 /// Messages in an entry. A head that cannot be read counts as one message: the client checks the body itself.

@@ -94,21 +94,33 @@ impl Env<'_> {
     }
 
     /// Reads from the topic's log, up to the stable position; a pending read is routed back to `sub`.
-    pub fn read(&mut self, sub: SubId, from: Position, mut entries_max: u32, bytes_max: u64) -> Read {
-        // The entries from the first open transaction on are not visible yet.
-        if let Some(first_unstable) = self.txns.as_used().and_then(txn::participant::Participant::first_unstable) {
+    pub fn read(&mut self, sub: SubId, from: Position, entries_max: u32, bytes_max: u64) -> Read {
+        let end = self.txns.as_used().and_then(txn::participant::Participant::first_unstable);
+        self.read_before(end, sub, from, entries_max, bytes_max)
+    }
+
+    /// Like [`Self::read`], with the entries of open transactions.
+    pub(crate) fn read_uncommitted(&mut self, sub: SubId, from: Position, entries_max: u32, bytes_max: u64) -> Read {
+        let end = self.txns.as_used().and_then(txn::participant::Participant::first_unconfirmed);
+        self.read_before(end, sub, from, entries_max, bytes_max)
+    }
+
+    fn read_before(
+        &mut self,
+        end: Option<Position>,
+        sub: SubId,
+        from: Position,
+        mut entries_max: u32,
+        bytes_max: u64,
+    ) -> Read {
+        if let Some(end) = end {
             let entries_from = |position: Position| self.ledger.chain().entries_after(position.previous());
-            let stable = entries_from(from).saturating_sub(entries_from(first_unstable));
-            entries_max = entries_max.min(u32::try_from(stable).unwrap_or(u32::MAX));
+            let readable = entries_from(from).saturating_sub(entries_from(end));
+            entries_max = entries_max.min(u32::try_from(readable).unwrap_or(u32::MAX));
             if entries_max == 0 {
                 return Read::AtTail;
             }
         }
-        self.read_uncommitted(sub, from, entries_max, bytes_max)
-    }
-
-    /// Like [`Self::read`], up to the durable end.
-    pub(crate) fn read_uncommitted(&mut self, sub: SubId, from: Position, entries_max: u32, bytes_max: u64) -> Read {
         let read = self.ledger.read(self.now, from, entries_max, bytes_max, self.ledger_fx);
         if let Read::Pending(id) = &read {
             self.requests.expect_read(*id, sub);

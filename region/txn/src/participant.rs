@@ -110,6 +110,8 @@ pub struct Participant {
     /// Entries and bytes after `saved_up_to`, counted while a transaction is open.
     unsaved: (u64, u64),
     last_finished: Option<Position>,
+    /// With synchronous standbys: the last entry that all of them have.
+    confirmed: Option<Position>,
     has_records: bool,
     totals: Totals,
     /// A cache for the topic: the batch index of the last message of an entry that was [`Self::last_visible`].
@@ -121,9 +123,22 @@ base::untouched!(Participant);
 impl Participant {
     // ---- isolation ----
 
-    /// The position from which nothing may be read, because a transaction is open or undecided there.
+    /// The position from which nothing may be read, because a transaction is open or undecided there, or a standby lacks it.
     pub fn first_unstable(&self) -> Option<Position> {
-        self.first_open().into_iter().chain(self.replicated.first_undecided).min()
+        self.first_open().into_iter().chain(self.replicated.first_undecided).chain(self.first_unconfirmed()).min()
+    }
+
+    /// The position from which not even uncommitted entries may be read.
+    pub fn first_unconfirmed(&self) -> Option<Position> {
+        self.confirmed.map(Position::next)
+    }
+
+    pub fn confirmed(&self) -> Option<Position> {
+        self.confirmed
+    }
+
+    pub fn set_confirmed(&mut self, last: Option<Position>) {
+        self.confirmed = last;
     }
 
     /// Like [`Self::first_unstable`], without the transactions of other regions.

@@ -61,6 +61,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     }
     app.history().kafka.has_several_writers = context.clusters().len() > 1;
     app.history().kafka.is_protected = context.layout.options.geo.primary.protected;
+    app.history().kafka.has_copies = context.layout.options.geo.primary.has_copies;
     Box::pin(set_up(&context)).await;
     let (groups, mut readers) = start_readers(&context);
     app.begin_faults().await;

@@ -99,6 +99,7 @@ fn plan_sites(app: &App, layout: &Layout) -> Vec<Site> {
     let history = &mut app.history().mqtt;
     history.is_strict = layout.options.composition.is_some_and(|composition| composition.is_strict);
     history.has_primary = matches!(layout.geography, Geography::Switchover | Geography::Failover);
+    history.has_copies = layout.options.geo.primary.has_copies;
     history.has_true_clocks = layout.options.has_true_clocks();
     history.is_partitioned = features.partitions > 0;
     history.limits_memory = layout.options.limits_memory();

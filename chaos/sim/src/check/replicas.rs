@@ -19,7 +19,25 @@ fn log_of(history: &History, sub: &SubKey, found: &mut Vec<Violation>) -> Log {
             ));
         }
     }
+    let cut = cut_positions(history, &sub.topic);
+    log.retain(|position, _| !cut.contains(position));
     log
+}
+
+/// The positions that some exact copies have shown, and others never: they were in the tail of a former primary.
+pub(super) fn cut_positions(history: &History, topic: &str) -> BTreeSet<Position> {
+    if !history.has_copies {
+        return BTreeSet::new();
+    }
+    let mut regions = BTreeMap::<_, BTreeSet<_>>::new();
+    for one in history.delivered.iter().filter(|one| one.sub.name == AUDIT && one.sub.topic == topic) {
+        regions.entry(one.position).or_default().insert(one.sub.region);
+    }
+    let survivors: BTreeSet<_> = surviving(history).map(|sub| sub.region).collect();
+    let last_tenure = regions.keys().last().map(|last| last.ledger.tenure());
+    regions
+        .retain(|position, shown_in| Some(position.ledger.tenure()) < last_tenure && !shown_in.is_superset(&survivors));
+    regions.into_keys().collect()
 }
 
 fn audits(history: &History) -> impl Iterator<Item = &SubKey> {
@@ -78,6 +96,10 @@ type Positions<'a> = BTreeMap<&'a Message, Vec<Position>>;
 fn check_receipts(history: &History, sub: &SubKey, positions: &Positions<'_>, found: &mut Vec<Violation>) {
     for acked in &history.acked {
         let plan = &history.producers[acked.producer];
+        // A late message has a position of a later tenure.
+        let is_late = |own: &Position| {
+            history.has_copies && acked.position.is_some_and(|named| named.ledger.tenure() < own.ledger.tenure())
+        };
         // Unreplicated messages are lost with their region.
         if !plan.reaches(sub.region, &sub.topic) || history.may_be_lost(acked) || history.is_lost(sub.region) {
             continue;
@@ -90,6 +112,7 @@ fn check_receipts(history: &History, sub: &SubKey, positions: &Positions<'_>, fo
                         format!("{sub:?}: {message:?} was answered at {:?} and is not in the log", acked.position);
                     found.push(Violation::new(ViolationKind::Lost, text));
                 }
+                (Some(all), _) if all.iter().any(is_late) => (),
                 (Some(all), Some(named)) if history.origin_of(acked) == Some(sub.region) && !all.contains(&named) => {
                     let text = format!("{sub:?}: {message:?} stands at {all:?}, its receipt said {named}");
                     found.push(Violation::new(ViolationKind::Position, text));

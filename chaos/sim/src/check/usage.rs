@@ -3,7 +3,7 @@
 use super::{Violation, ViolationKind};
 use crate::history::{AUDIT, History, MOVER, SubKey, is_incarnation};
 use api::usage::{Amount, Meter, Usage};
-use base::Position;
+use base::{Position, Tenure};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a subscription got: each entry's size, and its producer.
@@ -38,10 +38,15 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         };
         let all = of(&|_| true);
         let own = of(&|by| history.producers[by].region == region);
-        expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, all));
+        // A late message has a mark. A region may also have stored a tail that none of its readers has seen.
+        let has_tails =
+            history.has_copies && history.delivered.iter().any(|one| one.position.ledger.tenure() > Tenure(0));
+        let marks = |amount: Amount| Amount(amount.0, amount.1 + if has_tails { amount.0 * LATE_BYTES_MAX } else { 0 });
+        let most = if has_tails { marks(sum([all, all])) } else { all };
+        expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, most));
         let for_others = |amount| sum((1..history.regions).map(|_| amount));
         if history.has_primary {
-            expect("replicated out", usage[Meter::ReplicatedOut], (Amount::default(), for_others(all)));
+            expect("replicated out", usage[Meter::ReplicatedOut], (Amount::default(), for_others(most)));
         } else {
             expect("in", usage[Meter::In], (own, own));
             let sent = for_others(of(&|by| history.producers[by].region == region && !history.producers[by].local));
@@ -49,19 +54,28 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
             expect("replicated out", usage[Meter::ReplicatedOut], (least, sent));
         }
         let bounds: Vec<_> = subs().map(|(sub, own)| acknowledged(history, &got, sub, own)).collect();
-        expect("out", usage[Meter::Out], (sum(bounds.iter().map(|b| b.0)), sum(bounds.iter().map(|b| b.1))));
+        expect("out", usage[Meter::Out], (sum(bounds.iter().map(|b| b.0)), marks(sum(bounds.iter().map(|b| b.1)))));
         let kept = logs().flat_map(|(sub, log)| {
             let end = trimmed.get(&(region, sub.topic.clone())).copied().unwrap_or(Position::EARLIEST);
-            let stored = log.range(end.next()..).filter(|(position, _)| !history.freed.contains(&position.ledger));
+            let cut = super::replicas::cut_positions(history, &sub.topic);
+            let is_kept =
+                move |position: &Position| !history.freed.contains(&position.ledger) && !cut.contains(position);
+            let stored = log.range(end.next()..).filter(move |(position, _)| is_kept(position));
             stored.map(|(_, (size, _))| Amount(1, size.1))
         });
         let kept = sum(kept);
-        expect("stored", usage[Meter::Stored], (kept, Amount(kept.0, kept.1 + kept.0 * HEAD_BYTES_MAX)));
+        expect(
+            "stored",
+            usage[Meter::Stored],
+            (kept, Amount(kept.0, kept.1 + kept.0 * HEAD_BYTES_MAX + marks(all).1 - all.1)),
+        );
     }
 }
 
 /// Maximum size of the stored head of an entry.
 const HEAD_BYTES_MAX: u64 = 39;
+/// What a late message adds: its mark, and its origin in the head.
+const LATE_BYTES_MAX: u64 = 72;
 
 fn got(history: &History) -> BTreeMap<&SubKey, Received> {
     let mut got: BTreeMap<&SubKey, Received> = BTreeMap::new();

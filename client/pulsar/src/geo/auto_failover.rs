@@ -111,7 +111,9 @@ pub(super) async fn require_voters(
             replicas.chain(protection.standbys.clone()).chain([protection.primary.clone()]).collect();
         members.extend(voters.clone());
         voters.extend(witnesses.keys().cloned());
-        FailoverSettings { timeout_ms, max_loss_s, voters }.check().map_err(|error| unchanged(namespace, &error))?;
+        let settings = FailoverSettings { timeout_ms, max_loss_s, voters };
+        let record = super::primary::newest(&regions.topology.namespace_regions(namespace).await?);
+        record.check_settings(&settings).map_err(|error| unchanged(namespace, &error))?;
     }
     for region in &members {
         let theirs = status(regions, region).await?.witnesses;

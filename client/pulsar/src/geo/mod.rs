@@ -11,6 +11,7 @@ pub mod difference;
 mod disarming;
 pub mod emptied;
 pub mod inventory;
+pub mod late;
 pub mod migration;
 pub mod policies;
 pub mod primary;

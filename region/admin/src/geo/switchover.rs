@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 const REASONS_MAX: usize = 10;
 
 /// Runs `op` on every topic, skipping those deleted meanwhile.
-fn query_all(
+pub(super) fn query_all(
     context: &Context<'_>,
     namespace: &NamespaceName,
     op: TopicOp,

@@ -142,6 +142,8 @@ pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Get "/policies/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::policies => "Get a namespace's replication policies";
     Get "/drain/:tenant/:namespace" (Namespace ReadNamespacePolicies) switchover::drain => "Get what a namespace has yet to replicate";
     Get "/heard/:tenant/:namespace" (Namespace ReadNamespacePolicies) switchover::last_received => "Get what a namespace last received from each region";
+    Get "/late/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::late::list => "List the late messages that the region holds";
+    Post "/late/:domain/:tenant/:namespace/:topic" (Topic TruncateTopic) geo::late::resolve => "Publish or drop a topic's held late messages";
     Post "/digest/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) geo::digest => "Get a digest of a topic's messages";
     Post "/acked/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) geo::acked => "Get the acknowledgements of replicated subscriptions";
 };

@@ -11,10 +11,13 @@ use crate::fixture::TOPIC;
 use crate::fixture::clients::named;
 use api::admin_command::{AdminReply, Force, TopicOp};
 use base::{Position, SubscriptionName, Tenure, TopicName};
-use tenancy::{FAILOVER_GAP, LogCopies, Policies, PrimaryRecord, PrimaryTransition, Retention, keys};
+use tenancy::{
+    AutoFailover, FAILOVER_GAP, FailoverSettings, LogCopies, Policies, PrimaryRecord, PrimaryTransition, Retention,
+    keys,
+};
 use topic::log::TopicLog;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandProducer, CommandSubscribe};
+use wire::pulsar::{CommandAddPartitionToTxn, CommandProducer, CommandSubscribe, MessageMetadata};
 use wire::region::RegionFrame;
 
 const OUTPUT: &str = "persistent://acme/orders/output";
@@ -300,6 +303,47 @@ fn a_new_primary_drops_the_duplicates_of_the_former_ones_producers() {
     regions.brokers[WEST].publish(1, 1, "b");
     regions.brokers[WEST].publish(1, 2, "c");
     assert_eq!(read(&mut regions, WEST, 5), ["a", "b", "c"]);
+}
+
+#[test]
+fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open_transaction() {
+    let mut regions = retaining();
+    let voters = ["east", "west", "witness"].map(|name| base::RegionName::parse(name).unwrap()).into();
+    let auto = AutoFailover::start(None, FailoverSettings { timeout_ms: 60_000, max_loss_s: Some(0), voters }, 1);
+    let east = &mut regions.brokers[EAST];
+    txn_fixture::enable(east);
+    let txn = Txn::begin(east);
+    let record = east.broker.core.directory.primary(&namespace()).unwrap();
+    let record = record.with_auto_failover(&region(EAST), auto.unwrap()).unwrap();
+    regions.brokers[EAST].put(keys::primary_key(&namespace()), &record);
+    run(&mut regions, 1);
+
+    regions.hold_entries = true;
+    regions.publish(EAST, &["a"]);
+    assert_eq!(regions.brokers[EAST].lines(1), [""; 0]);
+    assert_eq!(regions.consume(EAST, 2, SubType::Shared, false), [""; 0], "geo_durability R5");
+    regions.release();
+    assert_eq!(regions.brokers[EAST].lines(1).len(), 1);
+    assert_eq!(regions.texts(EAST, 2), ["a"]);
+
+    let east = &mut regions.brokers[EAST];
+    let request = CommandAddPartitionToTxn {
+        txnid_most_bits: Some(0),
+        txnid_least_bits: Some(txn.0),
+        partitions: vec![TOPIC.to_owned()],
+        ..Default::default()
+    };
+    east.send_command(txn_fixture::CONTROL, request);
+    run(&mut regions, 2);
+    regions.hold_entries = true;
+    let metadata = MessageMetadata { txnid_most_bits: Some(0), txnid_least_bits: Some(txn.0), ..Default::default() };
+    regions.brokers[EAST].send(1, 1, metadata, b"open");
+    regions.brokers[EAST].publish(1, 2, "b");
+    regions.settle();
+    assert_eq!(regions.brokers[EAST].lines(1), [""; 0]);
+    regions.release();
+    assert_eq!(regions.brokers[EAST].lines(1).iter().filter(|line| line.starts_with("receipt")).count(), 2);
+    assert_eq!(positions(&regions, WEST).len(), 3);
 }
 
 #[test]

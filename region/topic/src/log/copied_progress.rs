@@ -68,6 +68,15 @@ impl TopicLog {
         has_more_names || has_more_ids || has_more_late
     }
 
+    /// Keeps a former primary from bringing a deleted subscription back with its tail. True if that needs a checkpoint.
+    pub(crate) fn record_deleted_in_tenure(&mut self, subscription: &str) -> bool {
+        let tenure = self.copy_role().map_or(0, |role| role.tenure.0);
+        if tenure > 0 {
+            self.record_subscription_deleted(subscription, tenure.into());
+        }
+        tenure > 0
+    }
+
     /// In a standby: whether the log's progress lacks the outcome of the transaction of an entry.
     pub(crate) fn may_be_open(&self, txn: base::TxnId, entry: Position) -> bool {
         entry > self.covered_end() || txn::participant::is_open_in(&self.ledger, txn)

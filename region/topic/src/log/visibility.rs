@@ -11,6 +11,22 @@ impl TopicLog {
         Some(self.stable_position()).filter(|stable| stable.entry > EntryId::NONE).unwrap_or(Position::EARLIEST)
     }
 
+    /// Lets no client read beyond `last`; `None` ends that. Nothing that was readable is withheld again.
+    pub(crate) fn withhold_after(&mut self, last: Option<Position>) {
+        let before = self.txns.as_used().and_then(txn::participant::Participant::confirmed);
+        let floor = before.unwrap_or_else(|| self.ledger.chain().last_confirmed());
+        let next = last.map(|last| last.max(floor));
+        if next != before {
+            self.txns.or_default().set_confirmed(next);
+            self.request_wake();
+        }
+    }
+
+    /// Called when the topic opens: it is not known yet what its standbys have.
+    pub(crate) fn withhold_all(&mut self) {
+        self.txns.or_default().set_confirmed(Some(Position::EARLIEST));
+    }
+
     pub fn is_aborted(&self, position: Position) -> bool {
         self.txns.as_used().is_some_and(|txns| txns.is_aborted_at(position))
     }
@@ -51,6 +67,11 @@ impl TopicLog {
             return Some(format!("Message not found: entry {position} belongs to an aborted transaction"));
         }
         txns.first_unstable().filter(|first| *first <= position)?;
+        if txns.first_unconfirmed().is_some_and(|first| first <= position) {
+            return Some(format!(
+                "Message not found: entry {position} cannot be read until the standby regions have it"
+            ));
+        }
         let name =
             txns.oldest().map_or_else(|| "a transaction".to_owned(), |(open, _)| format!("transaction {}", open.txn));
         Some(format!("Message not found: entry {position} cannot be read until {name} ends"))

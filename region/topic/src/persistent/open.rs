@@ -198,6 +198,9 @@ impl Topic {
         }
         self.open_features(env);
         self.path.publishing.queue.apply_durability(&self.path.log, env);
+        if self.path.publishing.queue.withholds_entries(&self.path.log) {
+            self.path.log.withhold_all();
+        }
         self.checkpointing.init_dedup(&mut self.path, env);
         self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);

@@ -93,6 +93,7 @@ impl Topic {
 
         // Each step can end the topic, so each checks the phase again.
         if self.is_ready() {
+            self.path.publishing.queue.withhold_unconfirmed(&mut self.path.log);
             report_missing_data(&mut self.path, env);
             self.settle_features(env);
             let DataPath { log, subs, replication, .. } = &mut self.path;

@@ -405,9 +405,10 @@ impl PublishQueue {
             Source::Link => return links.handle_link_stored(log, env),
             Source::Internal | Source::Abandoned => return,
         };
-        // The entries of a transaction count as stored only when it has ended (`record_stable`).
-        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
-        | ResponseKind::Offset { position: Some(position), is_transactional: false, .. } = kind
+        // Other links than those to exact copies send the entries of a transaction only when it has ended (`record_stable`).
+        if let ResponseKind::Stored { position: Some(position), is_transactional, .. }
+        | ResponseKind::Offset { position: Some(position), is_transactional, .. } = kind
+            && (!is_transactional || log.is_copy_primary())
         {
             self.receipts.record_stored(pending.since, position);
         }

@@ -216,12 +216,16 @@ impl<T> Receipts<T> {
         }
 
         // A bucket that every region has can delay no receipt.
-        let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
-        let by_all = counted.map(|confirmed| confirmed.up_to).min().unwrap_or(Position::LATEST);
+        let by_all = self.confirmed_by_all().unwrap_or(Position::LATEST);
         while let Some(first) = self.buckets.pop_front_if(|first| first.last <= by_all) {
             self.tracked_after = first.last;
             self.tracked_since = first.until;
         }
+    }
+
+    /// `None` if every region is exempt.
+    pub(crate) fn confirmed_by_all(&self) -> Option<Position> {
+        self.regions.values().filter(|confirmed| !confirmed.is_exempt).map(|confirmed| confirmed.up_to).min()
     }
 
     /// Records a locally durable message that was accepted at `taken`. Positions and times must ascend.

@@ -1,10 +1,11 @@
 //! The primary's side: it judges late entries, and appends those that may be published. It handles one request at a time.
 //!
-//! **States**  Watching (the request's keys and producers) → Reading (its own log since then) → Appending → Storing.
+//! **States**  Watching (the request's keys and producers) → Reading (its own log since then) → Subscribing → Appending → Storing.
 //!
 //! **Invariants**
 //! - I1  an entry is appended only if the log shows it neither at its original position nor as a late entry.
 //! - I2  no message is appended whose key has a later value, in the log or on its way there.
+//! - I3  the subscriptions for which the entries were stored exist first, unless they were deleted after the failover.
 //!
 //! **Tests**  `region/broker/src/topic_tests/copies/rejoin.rs`.
 
@@ -15,7 +16,7 @@ use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::{Completion, Ticket};
 use crate::log::tail::TailEntry;
-use crate::replication::copy::late_frames::{Request, Response};
+use crate::replication::copy::late_frames::{Request, Response, TailSubscription};
 use crate::replication::links::values;
 use api::late::HoldReason;
 use base::{EntryData, Mono, Position, RegionName};
@@ -43,6 +44,7 @@ enum Stage {
     Watching(usize),
     /// After this position.
     Reading(Position),
+    Subscribing,
     Appending,
     /// Until the log has the messages before this index.
     Storing(u64),
@@ -160,12 +162,19 @@ impl Running {
                     }
                 }
                 Stage::Reading(_) if log.state().next_index < self.unwatched_end => return Ok(false),
-                Stage::Reading(_) => self.stage = Stage::Appending,
+                Stage::Reading(_) => self.stage = Stage::Subscribing,
+                // Only the recovery says which transactions the log shows.
+                Stage::Subscribing | Stage::Appending if log.awaits_commits() || !log.may_change(env.core) => {
+                    return Ok(false);
+                }
+                Stage::Subscribing => {
+                    self.create_subscriptions(path, env);
+                    self.stage = Stage::Appending;
+                }
+                Stage::Appending if self.holds.is_empty() && !path.subs.creating.is_empty() => return Ok(false), // I3
                 Stage::Appending if self.holds.len() == self.request.entries.len() => {
                     self.stage = Stage::Storing(path.publishing.queue.next_index);
                 }
-                // Only the recovery says which transactions the log shows.
-                Stage::Appending if log.awaits_commits() || !log.may_change(env.core) => return Ok(false),
                 Stage::Appending if log.ledger().appender().pending() >= APPENDING_MAX => return Ok(false),
                 Stage::Appending if log.is_journal_full(env) => self.paused_until = Some(env.now.mono + RETRY_INTERVAL),
                 Stage::Appending => {
@@ -176,6 +185,18 @@ impl Running {
                 Stage::Storing(end) => return Ok(end <= log.state().next_index),
             }
             env.out.work.add(1 + (cost >> 10) as u64);
+        }
+    }
+
+    /// I3
+    fn create_subscriptions(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let DataPath { log, subs, .. } = path;
+        let tenure = self.request.entries.iter().map(|entry| u32::from(entry.origin.position.ledger.tenure().0)).max();
+        for TailSubscription { name, after, properties } in std::mem::take(&mut self.request.subscriptions) {
+            let is_deleted = log.state().tombstones.generation(name.as_str()) > tenure;
+            if !is_deleted && !subs.has_subscription(&name) {
+                subs.create_after(name, log.chain().clamp(after), properties, log, env);
+            }
         }
     }
 
@@ -278,8 +299,7 @@ fn mark(entry: &TailEntry, data: EntryData, cost: &mut usize, env: &TopicEnv<'_>
         return data;
     }
     let origin = entry.origin.position.ledger.region();
-    let own = (origin == env.core.options.region).then_some(&env.core.options.region_name);
-    let name = own.or_else(|| env.core.region_names.get(&origin)).map_or("unknown", RegionName::as_str);
+    let name = env.core.region_names.get(&origin).map_or("unknown", RegionName::as_str);
     let bytes_max = env.core.options.message_bytes_max as usize;
     let marked = entry::late::mark_to_store(&data, name, cost);
     marked.filter(|marked| entry::late::fits(marked, &data, bytes_max)).unwrap_or(data)

@@ -9,15 +9,16 @@ use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::own_cursor::is_own_cursor;
 use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::tail::{TailEntry, TailState};
-use crate::replication::copy::late_frames::{Request, Response};
+use crate::replication::copy::late_frames::{Request, Response, TailSubscription};
 use crate::replication::links::send;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use api::late::{HoldReason, LateOp, LateStatus};
-use base::{EntryData, LedgerId, Mono, Position};
-use managed::{AttachmentRequest, AttachmentResponse};
+use base::{EntryData, LedgerId, Mono, Position, SubscriptionName};
+use managed::{AttachmentRequest, AttachmentResponse, Cursor, CursorId};
 use std::collections::VecDeque;
 use std::time::Duration;
 use wire::region::RegionFrame;
@@ -224,7 +225,9 @@ impl Sending {
                 self.last_request = (self.last_request + 1).max(env.now.wall_ms << 10);
                 self.batch_bytes = 0;
                 let entries = std::mem::take(&mut self.batch);
-                let request = Request { number: self.last_request, is_forced: self.operator.is_some(), entries };
+                let is_forced = self.operator.is_some();
+                let subscriptions = if is_forced { Vec::new() } else { subscriptions(log) };
+                let request = Request { number: self.last_request, is_forced, subscriptions, entries };
                 Stage::Asking { request, since: env.now.mono, sent: None }
             }
         }
@@ -267,6 +270,16 @@ impl Sending {
             ));
         }
     }
+}
+
+/// The primary's progress replaces them only once it has judged the tail.
+fn subscriptions(log: &TopicLog) -> Vec<TailSubscription> {
+    let describe = |(_, cursor): (CursorId, &Cursor)| {
+        let name =
+            SubscriptionName::parse(cursor.name()).ok().filter(|name| !is_own_cursor(log.name(), name.as_str()))?;
+        Some(TailSubscription { name, after: cursor.mark_delete(), properties: cursor.properties().clone() })
+    };
+    log.ledger().cursors().shared_from(CursorId(0)).filter_map(describe).collect()
 }
 
 /// The primary may have trimmed the entries before this region's copy began.

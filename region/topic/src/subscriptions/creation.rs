@@ -207,7 +207,7 @@ impl Subscriptions {
     }
 
     /// Creates a subscription at the position of another cursor of this log.
-    pub(super) fn create_after(
+    pub(crate) fn create_after(
         &mut self,
         name: SubscriptionName,
         mark_delete: Position,

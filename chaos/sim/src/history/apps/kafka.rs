@@ -224,6 +224,8 @@ pub struct KafkaHistory {
     /// The last move of the run, if the workload made it.
     pub failback: Option<Failback>,
     pub is_protected: bool,
+    /// The standbys are exact copies.
+    pub has_copies: bool,
     pub takeover: Option<Takeover>,
 }
 

@@ -134,6 +134,8 @@ pub struct MqttHistory {
     pub is_strict: bool,
     pub has_primary: bool,
     pub has_true_clocks: bool,
+    /// The standbys are exact copies.
+    pub has_copies: bool,
     /// The topic `mqtt` has partitions.
     pub is_partitioned: bool,
     /// The tenant's memory quota may refuse publishes.

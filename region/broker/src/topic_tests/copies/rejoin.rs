@@ -1,12 +1,13 @@
 //! Tests of a former primary that returns with entries that the new one lacks.
 
 use super::transactions::{pipeline, process};
-use super::{connect_producer, copied, fail_over, log, positions, read, retaining, switch_over};
+use super::{connect_producer, copied, fail_over, log, positions, read, retaining, subscriptions, switch_over};
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use crate::topic_tests::txn_fixture::Txn;
-use api::admin_command::{AdminReply, TopicOp};
+use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use api::late::{HoldReason, LateOp};
+use base::SubscriptionName;
 use managed::SetName;
 use tenancy::Retention;
 use wire::pulsar::MessageMetadata;
@@ -144,6 +145,22 @@ fn a_late_transaction_is_published_whole_unless_it_has_acknowledged_input() {
     assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Input, 1)]);
     assert_eq!(late(&mut regions, LateOp::Publish(Some(HoldReason::Input))), []);
     assert_eq!(regions.texts(WEST, 2), ["A"]);
+}
+
+#[test]
+fn a_subscription_that_the_failover_has_lost_returns_with_its_messages_and_a_deleted_one_does_not() {
+    let mut regions = copied(|_| ());
+    let name = SubscriptionName::parse("deleted").unwrap();
+    let create = TopicOp::CreateSubscription { name: name.clone(), start: StartAt::Latest, properties: [].into() };
+    regions.brokers[EAST].topic_op(create);
+    regions.settle();
+    regions.drops = |_| true;
+    regions.consume(EAST, 2, SubType::Shared, false);
+    lose(&mut regions, &["x"]);
+    regions.brokers[WEST].topic_op(TopicOp::DeleteSubscription { name, force: Force::No });
+    reconnect(&mut regions);
+    assert_eq!(subscriptions(&mut regions, WEST), ["s"], "publishing I3");
+    assert_eq!(regions.backlog(WEST), 1);
 }
 
 #[test]

@@ -7,9 +7,10 @@
 //! - R1  a closing topic gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not resend. A topic
 //!   that is gone, or moves to another node, sends no receipt for an unconfirmed message.
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
-//! - R3  other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
+//! - R3  unless they are exact copies, other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
 //!   for the stable position. It passes the waiting receipts of other producers.
 //! - R4  a primary region without its lease sends no receipt, also none for a message that it accepted before, and confirms no commit.
+//! - R5  if receipts wait for all exact copies that may be elected, so do deliveries.
 //!
 //! **Tests**  `region/broker/src/topic_tests/receipts.rs`.
 
@@ -166,6 +167,10 @@ impl PublishQueue {
             | ResponseKind::Offset { position, is_transactional: false, .. } => {
                 position.unwrap_or_else(|| log.last_position())
             }
+            ResponseKind::Stored { position, .. } | ResponseKind::Offset { position, .. } if log.is_copy_primary() => {
+                position.unwrap_or_else(|| log.last_position())
+            }
+            ResponseKind::Rejected(_) | ResponseKind::Ready(_) if log.is_copy_primary() => log.last_position(),
             ResponseKind::Stored { .. }
             | ResponseKind::Offset { .. }
             | ResponseKind::Rejected(_)
@@ -194,6 +199,18 @@ impl PublishQueue {
     /// Whether every standby that may be elected must have all that is confirmed.
     pub(crate) fn promises_no_loss(&self) -> bool {
         self.receipts.has_failover() && matches!(self.receipts.policy(), GeoDurability::Sync { .. })
+    }
+
+    /// R5
+    pub(crate) fn withholds_entries(&self, log: &TopicLog) -> bool {
+        self.promises_no_loss() && log.is_copy_primary()
+    }
+
+    /// Called after [`Self::settle_receipts`] (R5).
+    pub(crate) fn withhold_unconfirmed(&self, log: &mut TopicLog) {
+        if log.is_copy_primary() {
+            log.withhold_after(self.receipts.confirmed_by_all().filter(|_| self.withholds_entries(log)));
+        }
     }
 
     /// Whether a commit may be confirmed, for which other regions should have the log up to `position` (R4).

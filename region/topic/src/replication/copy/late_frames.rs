@@ -2,16 +2,25 @@
 //!
 //! | Frame | Payload |
 //! |---|---|
-//! | `AckSync` | `61`, the request's number, `01` for an operator's and otherwise `00`; for each entry its head and body, each after its length |
+//! | `AckSync` | `61`, the request's number, `01` for an operator's and otherwise `00`; the subscriptions as JSON, and the head and the body of each entry, each after its length |
 //! | `AckSyncReply` | `61`, the response as JSON |
 
 use crate::log::tail::TailEntry;
 use api::late::HoldReason;
-use base::{Position, varint};
+use base::{Position, SubscriptionName, varint};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 const MARKER: u8 = 0x61;
+
+/// A subscription that the standby has. It may have been created too late to reach the primary.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct TailSubscription {
+    pub name: SubscriptionName,
+    pub after: Position,
+    pub properties: BTreeMap<String, String>,
+}
 
 /// Asks the primary to publish entries. It is repeated until its response arrives.
 #[derive(Clone, Debug)]
@@ -19,6 +28,7 @@ pub struct Request {
     pub(crate) number: u64,
     /// An operator wants them published despite their reasons.
     pub(crate) is_forced: bool,
+    pub(crate) subscriptions: Vec<TailSubscription>,
     pub(crate) entries: Vec<TailEntry>,
 }
 
@@ -27,11 +37,11 @@ impl Request {
         let mut out = vec![MARKER];
         varint::put(&mut out, self.number);
         out.push(self.is_forced.into());
+        // Numbers and names always serialise.
+        put_sized(&mut out, &serde_json::to_vec(&self.subscriptions).unwrap_or_default());
         for data in self.entries.iter().map(TailEntry::encode) {
-            for part in [data.head, data.body] {
-                varint::put(&mut out, part.len() as u64);
-                out.extend_from_slice(&part);
-            }
+            put_sized(&mut out, &data.head);
+            put_sized(&mut out, &data.body);
         }
         out.into()
     }
@@ -41,12 +51,18 @@ impl Request {
         let rest = &mut payload.strip_prefix(&[MARKER])?;
         let number = varint::take(rest).ok()?;
         let is_forced = *rest.split_off_first()? == 1;
+        let subscriptions = serde_json::from_slice(&take_sized(rest)?).ok()?;
         let mut entries = Vec::new();
         while !rest.is_empty() {
             entries.push(TailEntry::decode(take_sized(rest)?, take_sized(rest)?)?);
         }
-        Some(Self { number, is_forced, entries })
+        Some(Self { number, is_forced, subscriptions, entries })
     }
+}
+
+fn put_sized(out: &mut Vec<u8>, bytes: &[u8]) {
+    varint::put(out, bytes.len() as u64);
+    out.extend_from_slice(bytes);
 }
 
 fn take_sized(rest: &mut &[u8]) -> Option<Bytes> {

@@ -100,7 +100,10 @@ impl Receiving {
             log.undo_termination(env);
         }
 
-        let needs_checkpoint = !producers.is_empty() && log.adopt_producer_state(&producers);
+        let mut needs_checkpoint = !producers.is_empty() && log.adopt_producer_state(&producers);
+        for name in imported.deleted.values() {
+            needs_checkpoint |= log.record_deleted_in_tenure(name);
+        }
         Ok(Followed { subscriptions: follow_cursors(&imported, log, subs, env), needs_checkpoint })
     }
 

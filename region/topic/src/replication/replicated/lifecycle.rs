@@ -63,7 +63,11 @@ impl ReplicatedSubs {
         links: &Links,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let Some(sub) = subs.by_id.get(&id).filter(|_| log.copy_role().is_none()) else { return false };
+        let Some(sub) = subs.by_id.get(&id) else { return false };
+        if log.copy_role().is_some() {
+            return sub.durability() == api::client::Durability::Durable
+                && log.record_deleted_in_tenure(sub.name().as_str());
+        }
         let was_replicated = sub.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
         let has_peers =
             subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings().remote_regions.is_empty();

@@ -1,6 +1,6 @@
 //! What the responses together reveal about the logs.
 
-use crate::history::apps::kafka::{KafkaHistory, Log, Partition, Record, RecordNumber, RoundTrip};
+use crate::history::apps::kafka::{Fetch, KafkaHistory, Log, Partition, Record, RecordNumber, RoundTrip};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A response that showed a record at an offset.
@@ -35,10 +35,19 @@ impl<'a> Evidence<'a> {
         }
         let mut evidence = Self { history, has_failover, observations, logs: BTreeMap::new() };
         for Observation { region, offset, record } in &evidence.observations {
-            let key = (evidence.log_id(*region), &history.records[*record].partition);
-            evidence.logs.entry(key).or_default().entry(*offset).or_insert(*record);
+            let partition = &history.records[*record].partition;
+            if !evidence.is_cut(partition, *offset) {
+                let key = (evidence.log_id(*region), partition);
+                evidence.logs.entry(key).or_default().entry(*offset).or_insert(*record);
+            }
         }
         evidence
+    }
+
+    /// Whether the offset was in the tail of a former primary. [`super::logs::check_durability`] looks for its record.
+    pub(super) fn is_cut(&self, partition: &Partition, offset: i64) -> bool {
+        let lacks = |read: &Fetch| read.partition == *partition && !read.records.contains_key(&offset);
+        self.history.has_copies && self.has_failover && self.history.final_reads.iter().any(lacks)
     }
 
     /// Equal for regions whose offsets and groups must agree.
@@ -53,7 +62,7 @@ impl<'a> Evidence<'a> {
 
     /// Whether a new primary may have hidden the record, and published it again when its region returned.
     pub(super) fn may_be_copied(&self, record: &Record) -> bool {
-        self.has_failover && self.history.is_protected && record.txn.is_some()
+        self.has_failover && self.history.is_protected && !self.history.has_copies && record.txn.is_some()
     }
 
     /// Whether a log may also have the record before `offset`, where no client has fetched. It is never below its origin offset.
@@ -82,6 +91,13 @@ pub(crate) fn durable_records(history: &KafkaHistory, step: u64) -> BTreeSet<Rec
         if record.txn.map_or(record.is_acknowledged, is_committed) {
             durable.insert(number);
         }
+    }
+    // A former primary holds the results whose input has been processed again. The final log shows whether it has.
+    if history.has_copies {
+        let sources = durable.iter().filter_map(|number| Some((history.records[*number].source?, *number)));
+        let mut results = BTreeMap::<_, usize>::new();
+        sources.for_each(|(input, _)| *results.entry(input).or_default() += 1);
+        durable.retain(|number| history.records[*number].source.is_none_or(|input| results[&input] == 1));
     }
     durable
 }

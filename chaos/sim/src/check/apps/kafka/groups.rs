@@ -19,9 +19,9 @@ pub(super) fn check_single_owner(evidence: &Evidence<'_>) -> Vec<String> {
     conflicts.collect()
 }
 
-/// After a failback, a member must join again before it can commit.
+/// After a failback, a member must join again before it can commit, unless the regions have the same offsets.
 pub(super) fn check_members_rejoin(evidence: &Evidence<'_>) -> Vec<String> {
-    let Some(failback) = evidence.history.failback else { return Vec::new() };
+    let Some(failback) = evidence.history.failback.filter(|_| !evidence.history.has_copies) else { return Vec::new() };
     let kept = evidence.history.commits.iter().filter(|commit| {
         let is_after = commit.accepted.is_some_and(|trip| trip.region == failback.to && trip.sent > failback.step);
         is_after && commit.assignment.trip.region != failback.to

@@ -62,9 +62,11 @@ pub(super) fn check_order(evidence: &Evidence<'_>) -> Vec<String> {
 
 /// All acknowledgements and fetches agree on the record at an offset.
 pub(super) fn check_stable_offsets(evidence: &Evidence<'_>) -> Vec<String> {
+    let mut first = BTreeMap::new();
     let conflicts = evidence.observations.iter().filter_map(|seen| {
         let partition = &evidence.history.records[seen.record].partition;
-        let other = evidence.log(seen.region, partition)[&seen.offset];
+        let log_id = if evidence.history.has_copies { 0 } else { evidence.log_id(seen.region) };
+        let other = *first.entry((log_id, partition, seen.offset)).or_insert(seen.record);
         (other != seen.record).then(|| format!("{partition:?} has record {other} at the offset of {seen:?}"))
     });
     conflicts.collect()
@@ -96,6 +98,7 @@ pub(super) fn check_listed_offsets(evidence: &Evidence<'_>) -> Vec<String> {
         let earlier = history.fetches.iter().filter(|fetch| evidence.is_ordered(fetch.trip, listed.trip));
         let mut records = earlier.filter(|fetch| fetch.partition == listed.partition).flat_map(|fetch| &fetch.records);
         let (offset, number) = records.find(|&(&offset, &number)| match listed.query {
+            _ if evidence.is_cut(&listed.partition, offset) => false,
             OffsetQuery::Earliest => offset < listed.offset,
             OffsetQuery::Latest => offset >= listed.offset,
             OffsetQuery::Time(time) if history.records[number].timestamp < time => offset == listed.offset,

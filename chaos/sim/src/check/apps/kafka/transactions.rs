@@ -36,8 +36,11 @@ pub(super) fn check_fencing(evidence: &Evidence<'_>) -> Vec<String> {
     unfenced.collect()
 }
 
-/// An input has one result. A region that returns after a failover may bring a second one.
+/// An input has one result. Unless it is an exact copy, a region that returns after a failover may bring a second one.
 pub(super) fn check_exactly_once(evidence: &Evidence<'_>) -> Vec<String> {
+    if evidence.history.has_copies {
+        return check_final_results(evidence);
+    }
     if evidence.has_failover {
         return Vec::new();
     }
@@ -50,6 +53,27 @@ pub(super) fn check_exactly_once(evidence: &Evidence<'_>) -> Vec<String> {
         Some(format!("record {input} has the results {first} and {result}"))
     });
     repeated.collect()
+}
+
+/// The final log has as many results of an input as it has that input.
+fn check_final_results(evidence: &Evidence<'_>) -> Vec<String> {
+    let history = evidence.history;
+    let mut counts = BTreeMap::<_, (usize, usize)>::new();
+    for read in &history.final_reads {
+        for &number in read.records.values() {
+            if history.transformed_topic.as_ref() == Some(&read.partition.topic) {
+                counts.entry(number).or_default().0 += 1;
+            }
+            if let Some(input) = history.records[number].source {
+                counts.entry(input).or_default().1 += 1;
+            }
+        }
+    }
+    // The processor may have stopped before a second copy of its input.
+    let wrong = counts.into_iter().filter(|(_, (inputs, results))| !(1..=*inputs).contains(results));
+    wrong
+        .map(|(input, (inputs, results))| format!("record {input} is stored {inputs} times, with {results} results"))
+        .collect()
 }
 
 /// The transactions of which a new primary has shown a record or an offset while the former one was cut off.

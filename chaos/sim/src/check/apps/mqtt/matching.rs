@@ -49,12 +49,14 @@ fn may_match(run: &Run<'_>, subscription: &Subscription, message: &Message, deli
     let is_excluded =
         subscription.no_local && message.session == Some(subscription.session) && run.is_durable_by(subscribe, sent);
     // A change of the primary can route a message again.
-    let began_later = message.publish.confirmed.zip(subscribe.confirmed).is_some_and(|(stored, granted)| {
-        stored.region == granted.region
-            && stored.at <= subscribe.sent
-            && is_ordered(subscribe)
-            && !run.operations.move_between(sent.step, delivery.at.step)
-    });
+    let is_late = run.history.has_copies && run.durable(&message.publish).is_none();
+    let began_later =
+        message.publish.confirmed.filter(|_| !is_late).zip(subscribe.confirmed).is_some_and(|(stored, granted)| {
+            stored.region == granted.region
+                && stored.at <= subscribe.sent
+                && is_ordered(subscribe)
+                && !run.operations.move_between(sent.step, delivery.at.step)
+        });
     let gets_earlier_messages = subscription.is_shared || (delivery.retain && !subscription.skips_retained);
     !had_ended && !is_excluded && (!began_later || gets_earlier_messages)
 }
