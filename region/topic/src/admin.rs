@@ -1,6 +1,7 @@
 //! Admin operations on a loaded topic.
 
 pub(crate) mod ack_check;
+mod copy_ack_check;
 mod deletion;
 mod digest;
 mod insight;

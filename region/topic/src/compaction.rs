@@ -330,6 +330,10 @@ impl State {
         {
             return;
         }
+        if let Some(until) = log.compaction_delayed_until(env.now.mono) {
+            self.check_at = Some(until);
+            return;
+        }
         if self.requested_ms.is_none() {
             let cause = match self.trigger.due(log, env.now) {
                 Due::Run(cause) => cause,

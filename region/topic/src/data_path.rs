@@ -180,7 +180,11 @@ impl DataPath {
                 handle_sequence_request(from, link, request, &producer, log, in_use, env);
             }
             // On an open link, these have gone to their components.
-            SyncMessage::DelayEdits(_) | SyncMessage::Progress(_) | SyncMessage::Late(_) | SyncMessage::Unknown => (),
+            SyncMessage::DelayEdits(_)
+            | SyncMessage::Progress(_)
+            | SyncMessage::Late(_)
+            | SyncMessage::Values(_)
+            | SyncMessage::Unknown => (),
             SyncMessage::Unreadable(error) => {
                 let text = format!(
                     "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",

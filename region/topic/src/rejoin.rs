@@ -1,7 +1,7 @@
 //! A standby that is no prefix of its primary's log sets its tail aside, cuts its log, and has the tail published (ADR 0065).
 //!
 //! **States**  Awaiting (the late transactions) → SettingAside → [the topic closes, and its log is cut] → Repairing → Sending → done.
-//! A transaction log is Listing instead of Awaiting, and has no tail to send.
+//! A transaction log is Listing instead of Awaiting, and has no tail to send. A standby that lacks compacted values copies them last.
 //!
 //! **Invariants**
 //! - I1  no entry is cut, and none of the primary's progress is followed, before the set has all of the tail.
@@ -17,6 +17,8 @@ mod conflicts;
 mod publishing;
 mod sending;
 mod set_aside;
+mod to_primary;
+mod values;
 mod writer;
 
 use crate::TopicEnv;
@@ -26,6 +28,7 @@ use crate::log::TopicLog;
 use crate::log::requests::{Completion, Ticket};
 use crate::log::tail::TailState;
 use crate::replication::copy::late_frames::{Request, Response};
+use crate::replication::copy::value_frames;
 use crate::replication::links::send;
 use crate::transactions::recovery::{self, AwaitedLogs};
 use api::admin_command::{AdminReply, FailureKind};
@@ -39,6 +42,7 @@ use sending::Sending;
 use set_aside::{Plan, SetAside};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use values::{ValueCopy, ValueSource};
 use wire::region::{CopyOffer, RegionFrame};
 
 /// After a failure of storage.
@@ -68,7 +72,7 @@ enum Job {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Demand {
     Nothing,
-    /// Close, so that the log is cut.
+    /// Close, so that the log is cut, or opens with the primary's compacted log.
     Close,
     /// This transaction log must tell the topics of its records after this position, and then call [`Rejoin::handle_listed`].
     ListLate(Tenure, Position),
@@ -85,8 +89,10 @@ pub(crate) struct Rejoin {
     scanned: Tenure,
     /// The writes of late transactions, each with the response that follows it.
     storing: BTreeMap<Ticket, (NamespaceName, LogSignal)>,
-    /// In the primary.
+    value_copy: Option<Box<ValueCopy>>,
+    /// These two are in the primary.
     publisher: Publisher,
+    value_source: ValueSource,
 }
 
 base::untouched!(Rejoin);
@@ -101,7 +107,7 @@ impl Rejoin {
     /// Whether a standby must do anything before it accepts this offer.
     pub(crate) fn is_needed(offer: &CopyOffer, log: &TopicLog) -> bool {
         let is_diverged = ends::compare(&log.tenure_ends(), offer) != Comparison::Prefix;
-        is_diverged || set_aside::window(offer, log).is_some()
+        is_diverged || set_aside::window(offer, log).is_some() || values::are_missing(offer, log)
     }
 
     /// Called in a standby when the primary opens its link.
@@ -133,6 +139,12 @@ impl Rejoin {
         let is_judged = matches!(&self.job, Some(Job::Sending(sending)) if sending.is_judged());
         if state.has_unsent && !is_judged {
             return Err("the standby is sending the messages that the primary region lacks".to_owned()); // I2
+        }
+        if values::are_missing(offer, log) || self.value_copy.is_some() {
+            if self.value_copy.is_none() && self.paused_until.is_none() {
+                self.value_copy = Some(Box::new(ValueCopy::new(env.now.mono)));
+            }
+            return Err("the standby is copying the compacted log".to_owned()); // `values` I1
         }
         log.forget_late_txns(env.now);
         Ok(())
@@ -205,6 +217,22 @@ impl Rejoin {
         }
     }
 
+    pub(crate) fn handle_value_request(
+        &mut self,
+        from: (&RegionName, u64),
+        request: value_frames::Request,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        self.value_source.handle_request(from, request, log, env);
+    }
+
+    pub(crate) fn handle_values(&mut self, response: value_frames::Response, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        if let Some(copy) = self.value_copy.as_mut().filter(|_| log.is_ready()) {
+            copy.handle_response(response, log, env);
+        }
+    }
+
     pub(crate) fn handle_admin(&mut self, id: AdminId, op: LateOp, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let TailState { held, has_unsent, .. } = log.tail_state();
         let is_selected = match op {
@@ -232,6 +260,12 @@ impl Rejoin {
                 recovery::send(log.name(), &from, stored, env);
             }
             return;
+        }
+        if let Some(copy) = self.value_copy.as_mut().filter(|copy| copy.awaits(ticket)) {
+            return copy.complete(done);
+        }
+        if self.value_source.awaits(ticket) {
+            return self.value_source.complete(done, env);
         }
         if self.publisher.awaits(ticket) {
             return self.publisher.complete(done, log, env);
@@ -266,7 +300,8 @@ impl Rejoin {
             Some(Job::Sending(job)) => job.next_deadline(),
             Some(Job::Listing(_) | Job::Repairing { .. }) | None => None,
         };
-        earliest(earliest(of_job, self.paused_until), self.publisher.next_deadline())
+        let of_values = self.value_copy.as_ref().and_then(|copy| copy.next_deadline());
+        [of_job, of_values, self.paused_until, self.publisher.next_deadline()].into_iter().fold(None, earliest)
     }
 
     // ---- after every input ----
@@ -277,6 +312,10 @@ impl Rejoin {
         let has_paused = self.paused_until.take_if(|until| *until <= env.now.mono).is_some();
         if has_paused && matches!(self.job, Some(Job::Repairing { .. })) {
             self.end_repair(&mut path.log, env);
+        }
+        let has_values = self.advance_value_copy(path, env);
+        if has_values {
+            return Ok(Demand::Close);
         }
         loop {
             let demand = self.advance_job(path, env);
@@ -289,6 +328,21 @@ impl Rejoin {
                 None => return Ok(demand),
             }
         }
+    }
+
+    /// True once the log has the primary's compacted log.
+    fn advance_value_copy(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) -> bool {
+        let Some(mut copy) = self.value_copy.take() else { return false };
+        match copy.advance(path, env) {
+            Step::Done => return true,
+            Step::Continues => self.value_copy = Some(copy),
+            Step::Failed(reason) => {
+                env.out.alarm(format!("the compacted log of {} cannot be stored now: {reason}", path.log.name()));
+                copy.abandon(&mut path.log, env);
+                self.paused_until = Some(env.now.mono + RETRY_INTERVAL);
+            }
+        }
+        false
     }
 
     fn advance_job(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) -> Demand {

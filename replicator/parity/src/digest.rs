@@ -142,11 +142,16 @@ pub struct DigestRules {
     pub among: BTreeMap<RegionName, RegionId>,
     pub block_entries: u32,
     pub only: Option<RegionId>,
+    /// The primary, if the logs are exact copies. It counts as the origin of every entry.
+    pub copied_from: Option<RegionId>,
 }
 
 impl DigestRules {
     /// The origin of an entry that counts: I2.
     fn counted_origin(&self, position: Position, head: &StoredHead, data: &EntryData) -> Option<Origin> {
+        if let Some(region) = self.copied_from {
+            return Some(Origin { region, position });
+        }
         let origin = head.origin.unwrap_or(Origin { region: self.own, position });
         // An entry with unreadable metadata counts as replicated to all regions.
         let chosen = EntryView::of(data).map(|hints| hints.replicate_to).unwrap_or_default();

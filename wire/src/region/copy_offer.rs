@@ -13,12 +13,15 @@ pub struct CopyOffer {
     pub ends: Vec<Position>,
     /// From the primary: recent failovers, each with the position after which it may have aborted transactions.
     pub inherited: Vec<(Tenure, Position)>,
+    /// From the primary: only its compacted log has what it keeps up to here.
+    pub values_end: Position,
 }
 
 impl CopyOffer {
     pub(super) fn put(&self, writer: &mut FrameWriter<'_>) {
         writer.put_u16(self.tenure.0);
         writer.put_u8(self.primary.0);
+        writer.put_position(self.values_end);
         let count = u8::try_from(self.inherited.len()).unwrap_or(u8::MAX);
         writer.put_u8(count);
         for (failover, after) in &self.inherited[..count.into()] {
@@ -32,6 +35,7 @@ impl CopyOffer {
     pub(super) fn take(fields: &mut Bytes) -> Result<Self, PeerFrameError> {
         let tenure = Tenure(fields.try_get_u16()?);
         let primary = RegionId(fields.try_get_u8()?);
+        let values_end = peer::take_position(fields)?;
         let mut inherited = Vec::new();
         for _ in 0..fields.try_get_u8()? {
             inherited.push((Tenure(fields.try_get_u16()?), peer::take_position(fields)?));
@@ -40,6 +44,6 @@ impl CopyOffer {
         while fields.has_remaining() {
             ends.push(peer::take_position(fields)?);
         }
-        Ok(Self { tenure, primary, ends, inherited })
+        Ok(Self { tenure, primary, ends, inherited, values_end })
     }
 }

@@ -122,9 +122,17 @@ fn non_persistent() -> impl Strategy<Value = RegionFrame> {
 
 fn copy_offer() -> impl Strategy<Value = Box<CopyOffer>> {
     let inherited = vec((any::<u16>().prop_map(base::Tenure), position()), 0..3);
-    (any::<u16>(), any::<u8>(), vec(position(), 0..4), inherited).prop_map(|(tenure, primary, ends, inherited)| {
-        Box::new(CopyOffer { tenure: base::Tenure(tenure), primary: RegionId(primary), ends, inherited })
-    })
+    (any::<u16>(), any::<u8>(), vec(position(), 0..4), inherited, position()).prop_map(
+        |(tenure, primary, ends, inherited, values_end)| {
+            Box::new(CopyOffer {
+                tenure: base::Tenure(tenure),
+                primary: RegionId(primary),
+                ends,
+                inherited,
+                values_end,
+            })
+        },
+    )
 }
 
 fn direct_frame() -> impl Strategy<Value = RegionFrame> {

@@ -126,9 +126,10 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("only a super user turns the protection of namespace {namespace} on or off"); // I3
         return Err(ApiError::new(403, reason));
     }
-    // Replication delivers such a record. One that a tenant admin has made up could be of any size, or have other voters.
+    // Replication delivers such a record. One that a tenant admin has made up could be of any size, or have other voters or tenures.
+    let is_of_operator = |record: &PrimaryRecord| record.auto_failover.is_some() || record.copies.is_some();
     if let ChangeBody::Learn { record } = &wish
-        && [Some(&**record), directory.primary(&namespace)].into_iter().flatten().any(|one| one.auto_failover.is_some())
+        && [Some(&**record), directory.primary(&namespace)].into_iter().flatten().any(is_of_operator)
         && !is_operator(context, &call)
     {
         return get(context, call);

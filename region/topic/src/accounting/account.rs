@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  entries that are owed or not covered by the mark are never trimmed.
 //! - I2  a log is deleted once its mark shows everything counted and nothing stored, or after [`DELETE_TIMEOUT`].
-//! - I3  a ledger whose size recovery only estimated is measured entry by entry, from the mark on, before the mark passes it.
+//! - I3  a ledger whose size recovery or a cut only estimated is measured entry by entry, from the mark on, before the mark passes it.
 //!
 //! **Out of scope**  Marks and their updates (`accounting::mark`), counting acknowledgements (`accounting::outflow`).
 
@@ -79,6 +79,8 @@ struct AccountWork {
     gap: Option<Span>,
     /// The ledger in which the gap begins, and its bytes before that (I3).
     measured: Option<(LedgerId, u64)>,
+    /// After a cut: the entries up to here are counted, and are read only to be measured.
+    counted: Option<Position>,
     reading: Option<ReadId>,
     /// When to retry reading the mark or the log.
     retry_at: Option<Mono>,
@@ -92,6 +94,19 @@ impl Account {
     pub(crate) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64) {
         self.pending.position = position;
         self.count_in(position, head, bytes);
+    }
+
+    /// Like [`Self::count_stored`], in a standby. It may get the entries that it has once published a second time.
+    pub(crate) fn count_copied(&mut self, position: Position, head: &StoredHead, bytes: u64) {
+        self.pending.position = position;
+        if !self.is_unbilled {
+            self.pending.replicated += Amount(head.messages.into(), bytes);
+        }
+    }
+
+    /// Whether the stored mark covers every entry, so that the log may be cut.
+    pub(crate) fn has_counted_entries(&self) -> bool {
+        self.is_current() && self.pending.mark.position >= self.pending.position
     }
 
     fn count_in(&mut self, position: Position, head: &StoredHead, bytes: u64) {
@@ -146,7 +161,11 @@ impl Account {
             None if log.ledger().store().is_metered() => UsageMark::default(),
             None => UsageMark { position: last, ..UsageMark::default() },
         };
-        if mark.position > last && (mark.position.ledger == last.ledger || log.chain().is_lost(mark.position)) {
+        let is_cut = mark.position > last && log.copy_role().is_some();
+        if is_cut {
+            mark.position = last;
+            mark.tail = 0;
+        } else if mark.position > last && (mark.position.ledger == last.ledger || log.chain().is_lost(mark.position)) {
             mark.position = last; // Entries that were counted are lost.
         } else if mark.position > last {
             mark.position = Position::EARLIEST; // The mark belongs to an earlier log of this name.
@@ -161,6 +180,10 @@ impl Account {
         self.pending.mark = mark;
         self.pending.version = found.map(|found| found.version);
         work.gap = (mark.position < last).then(|| (mark.position.next(), last));
+        if is_cut && log.chain().contains(last) {
+            work.gap = Some((log.chain().next(Position::new(last.ledger, -1)), last)); // I3
+            work.counted = Some(last);
+        }
         work.retry_at = None;
         self.stage = if work.gap.is_some() { Stage::CatchingUp } else { Stage::Current };
         work.measured = (mark.tail > 0).then_some((mark.position.ledger, mark.tail));
@@ -281,9 +304,10 @@ impl Account {
         if gap.is_none() {
             self.stage = Stage::Current;
         }
+        let counted = self.work.as_ref().and_then(|work| work.counted);
         for entry in entries {
             self.measure(entry.position, entry.data.len() as u64, log, env);
-            if let Ok(head) = StoredHead::decode(&entry.data.head) {
+            if let Some(head) = StoredHead::decode(&entry.data.head).ok().filter(|_| Some(entry.position) > counted) {
                 self.count_in(entry.position, &head, entry.data.body.len() as u64);
             }
         }

@@ -19,6 +19,12 @@ use subscription::env::SubId;
 const CLAIM_PIECES: usize = 16_384;
 
 pub(crate) fn admin_ack_check(id: AdminId, request: &AckCheckRequest, path: &DataPath, env: &mut TopicEnv<'_>) {
+    if path.log.copy_role().is_some() {
+        return match super::copy_ack_check::respond(request, path) {
+            Ok(response) => reply(env.out, id, AdminReply::Acked(Box::new(response))),
+            Err(error) => fail(env.out, id, FailureKind::Precondition, format!("the claim cannot be decoded: {error}")),
+        };
+    }
     let Some(name) = &request.subscription else {
         let subscriptions = path.replication.replicated.replicated_names(&path.subs);
         return reply(

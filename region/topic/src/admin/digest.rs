@@ -50,7 +50,7 @@ impl Admin {
             return respond_throttled(id, *request, rest_ms, log, env);
         }
         // Ledgers before a freed one are left out, like trimmed ones: the comparison needs a log without gaps.
-        let complete_from = log.chain().next(log.chain().dropped_up_to());
+        let complete_from = log.chain().next(complete_after(log));
         let from = request.from.map_or(complete_from, |from| from.max(complete_from));
         // I1
         match log.read(Requester::Admin, env.now, from, PAGE_ENTRIES, PAGE_BYTES) {
@@ -73,7 +73,7 @@ pub(super) fn respond_digest(
 ) {
     let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
     env.limits.correct_digest(PAGE_BYTES, bytes);
-    let stable = log.ended_position();
+    let stable = compared_end(log);
     let entries = &entries[..entries.partition_point(|entry| entry.position <= stable)];
     let mut page = empty_page(&request, log, env);
     let rules = DigestRules {
@@ -81,9 +81,10 @@ pub(super) fn respond_digest(
         among: page.numbers.clone(),
         block_entries: request.block_entries,
         only: request.only,
+        copied_from: log.copy_role().map(|role| role.primary),
     };
     let mut digest = Digest::resume(request.open);
-    let committed = entries.iter().filter(|entry| !log.is_aborted_everywhere(entry));
+    let committed = entries.iter().filter(|entry| rules.copied_from.is_some() || !log.is_aborted_everywhere(entry));
     committed.for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
     digest.finish(&mut page);
     let last = entries.last().map(|entry| entry.position);
@@ -97,12 +98,23 @@ fn respond_throttled(id: AdminId, request: DigestRequest, rest_ms: u64, log: &To
     reply(env.out, id, AdminReply::Digest(Box::new(page)));
 }
 
+/// A new exact copy has never got what its primary had removed.
+fn complete_after(log: &TopicLog) -> Position {
+    let of_primary = log.primary_view().map_or(Position::EARLIEST, |view| view.state.dropped);
+    log.chain().dropped_up_to().max(of_primary)
+}
+
+/// Exact copies also have the entries of open transactions.
+fn compared_end(log: &TopicLog) -> Position {
+    if log.copy_role().is_some() { log.chain().last_confirmed() } else { log.ended_position() }
+}
+
 /// A response without digests.
 fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> DigestPage {
     let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
-    let trimmed = Some(log.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
-    let end = Some(log.ended_position()).filter(|end| end.entry > EntryId::NONE);
+    let trimmed = Some(complete_after(log)).filter(|trimmed| *trimmed > Position::EARLIEST);
+    let end = Some(compared_end(log)).filter(|end| end.entry > EntryId::NONE);
     let compacted = log.compacted().summary().map_or(0, |summary| summary.messages);
     let lacking_compacted = values::lacking_regions(log).filter(|region| request.among.contains(region)).collect();
     let region = env.core.options.region;

@@ -15,7 +15,7 @@ use crate::log::requests::{Requester, Ticket};
 use crate::log::{COMPACTION_CURSOR, TopicLog, origin_offset};
 use crate::settings::CopyRole;
 use api::properties::REPLICATED;
-use base::{EntryData, Now, Position, RegionId, Tenure};
+use base::{EntryData, Mono, Now, Position, RegionId, Tenure};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::primary::{Routing, is_served_everywhere};
@@ -125,6 +125,8 @@ pub(super) struct LogCopy {
     pub(super) primary: Option<PrimaryView>,
     /// While late messages are judged: the entries that were added since the last check.
     pub(super) watched_adds: Option<Vec<EntryData>>,
+    /// A standby may be reading the compacted log until then.
+    compacts_after: Mono,
 }
 
 impl TopicLog {
@@ -155,8 +157,13 @@ impl TopicLog {
     /// Called when the log begins to open.
     pub(super) fn take_copy_role(&mut self, env: &TopicEnv<'_>) {
         let Some(role) = CopyRole::of(&self.name, &self.settings.remote_regions, env.core) else { return };
-        self.copy =
-            Some(Box::new(LogCopy { role, entries: CopiedEntries::default(), primary: None, watched_adds: None }));
+        self.copy = Some(Box::new(LogCopy {
+            role,
+            entries: CopiedEntries::default(),
+            primary: None,
+            watched_adds: None,
+            compacts_after: Mono(0),
+        }));
         self.ledger.context_mut().set_tenure(role.tenure);
         self.ledger.share_progress(if role.is_primary { ProgressSide::Source } else { ProgressSide::Copy }, PROGRESS);
         self.hold_trim(env.now, TrimHolder::Mirror, Position::EARLIEST); // I2
@@ -268,6 +275,14 @@ impl TopicLog {
         self.write_owner_records(Requester::Rejoin, now, changes)
     }
 
+    pub(crate) fn delay_compaction(&mut self, until: Mono) {
+        self.copy.iter_mut().for_each(|copy| copy.compacts_after = until);
+    }
+
+    pub(crate) fn compaction_delayed_until(&self, now: Mono) -> Option<Mono> {
+        Some(self.copy.as_ref()?.compacts_after).filter(|until| *until > now)
+    }
+
     pub(crate) fn watch_adds(&mut self, is_watched: bool) {
         self.copy.iter_mut().for_each(|copy| copy.watched_adds = is_watched.then(Vec::new));
     }
@@ -311,7 +326,9 @@ impl TopicLog {
         let role = self.copy_role()?;
         let start = self.decode_record::<TenureStart>(TENURE_KEY).filter(|_| role.is_primary);
         let (ends, inherited) = start.map(|start| (start.ends, start.inherited)).unwrap_or_default();
-        Some(Box::new(CopyOffer { tenure: role.tenure, primary: role.primary, ends, inherited }))
+        let horizon = self.compacted.horizon().filter(|_| role.is_primary).unwrap_or(Position::EARLIEST);
+        let values_end = horizon.min(self.ledger.chain().dropped_up_to());
+        Some(Box::new(CopyOffer { tenure: role.tenure, primary: role.primary, ends, inherited, values_end }))
     }
 
     /// The last position of each tenure, up to the log's end.

@@ -83,7 +83,7 @@ impl Topic {
     pub(super) fn handle_copy_stored(&mut self, position: Position, env: &mut TopicEnv<'_>) {
         let DataPath { log, replication, .. } = &mut self.path;
         let Some((head, bytes)) = log.handle_copy_stored(position, env) else { return };
-        self.account.count_stored(position, &head, bytes);
+        self.account.count_copied(position, &head, bytes);
         replication.links.handle_link_stored(log, env);
     }
 

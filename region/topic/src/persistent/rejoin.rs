@@ -50,7 +50,12 @@ impl Topic {
         if !is_of_primary || env.core.region_number(from) != Some(role.primary) {
             return Ok(());
         }
-        if self.rejoin.as_used().is_some() || Rejoin::is_needed(offer, log) {
+        let is_needed = Rejoin::is_needed(offer, log);
+        if is_needed && !self.account.has_counted_entries() {
+            self.account.request_flush();
+            return Err("the standby is counting the usage of its entries".to_owned());
+        }
+        if is_needed || self.rejoin.as_used().is_some() {
             self.rejoin.or_default().admit(offer, log, env)?;
         }
         if log.name().is_txn_log() {

@@ -4,7 +4,8 @@
 
 use super::Step;
 use super::publishing::{Publisher, Sender};
-use super::writer::TailWriter;
+use super::to_primary::RepeatedRequest;
+use super::writer::SetWriter;
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::data_path::DataPath;
@@ -13,24 +14,19 @@ use crate::log::own_cursor::is_own_cursor;
 use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::tail::{TailEntry, TailState};
 use crate::replication::copy::late_frames::{Request, Response, TailSubscription};
-use crate::replication::links::send;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use api::late::{HoldReason, LateOp, LateStatus};
 use base::{EntryData, LedgerId, Mono, Position, SubscriptionName};
-use managed::{AttachmentRequest, AttachmentResponse, Cursor, CursorId};
+use managed::{AttachmentRequest, AttachmentResponse, Cursor, CursorId, SetName};
 use std::collections::VecDeque;
 use std::time::Duration;
-use wire::region::RegionFrame;
 
 /// The primary may read its log once for each request, so a usual tail is one.
 const REQUEST_BYTES: usize = 4 << 20;
 const REQUEST_ENTRIES: usize = 20_000;
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u32 = 1 << 20;
-/// The wait for a response doubles.
-const RESEND_MIN: Duration = Duration::from_millis(500);
-const RESEND_MAX: Duration = Duration::from_secs(8);
 /// An operator's request fails after this time without a response.
 const OPERATOR_WAIT_MAX: Duration = Duration::from_secs(25);
 
@@ -40,8 +36,7 @@ enum Stage {
     Reading(Ticket),
     Asking {
         request: Request,
-        since: Mono,
-        sent: Option<(u64, Mono)>,
+        repeated: RepeatedRequest,
     },
     /// Until this region's log has the published entries.
     AwaitingCopy,
@@ -60,7 +55,7 @@ pub(super) struct Sending {
     batch: Vec<TailEntry>,
     batch_bytes: usize,
     last_request: u64,
-    writer: TailWriter,
+    writer: SetWriter,
     /// The state of the new set.
     state: TailState,
     /// The messages that the new set lacks.
@@ -78,7 +73,7 @@ impl Sending {
             batch: Vec::new(),
             batch_bytes: 0,
             last_request: 0,
-            writer: TailWriter::default(),
+            writer: SetWriter::new(SetName::Tail),
             state: TailState { failover: log.tail_state().failover, ..TailState::default() },
             removed: 0,
             published_up_to: Position::EARLIEST,
@@ -91,7 +86,7 @@ impl Sending {
     }
 
     pub(super) fn abandon(mut self, reason: &str, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        std::mem::take(&mut self.writer).discard(log, env.now);
+        self.writer.discard(log, env.now);
         self.fail_request(reason, env);
     }
 
@@ -107,9 +102,9 @@ impl Sending {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        let Stage::Asking { since, sent, .. } = &self.stage else { return None };
-        let give_up_at = self.operator.map(|_| *since + OPERATOR_WAIT_MAX);
-        base::earliest(sent.map(|(_, resend_at)| resend_at), give_up_at)
+        let Stage::Asking { repeated, .. } = &self.stage else { return None };
+        let give_up_at = self.operator.map(|_| repeated.since + OPERATOR_WAIT_MAX);
+        base::earliest(repeated.next_deadline(), give_up_at)
     }
 
     pub(super) fn complete(&mut self, done: Completion) {
@@ -154,7 +149,7 @@ impl Sending {
 
     fn keep(&mut self, entry: TailEntry, reason: HoldReason) {
         self.state.count_held(reason, &entry);
-        self.writer.push(&TailEntry { is_judged: true, hold: Some(reason), ..entry });
+        self.writer.push(TailEntry { is_judged: true, hold: Some(reason), ..entry }.encode());
     }
 
     pub(super) fn handle_response(&mut self, response: Response) {
@@ -182,8 +177,8 @@ impl Sending {
             match &self.stage {
                 Stage::Idle if !self.writer.has_room() => return Step::Continues,
                 Stage::Idle => self.stage = self.next_stage(&mut path.log, env),
-                Stage::Asking { since, .. }
-                    if self.operator.is_some() && *since + OPERATOR_WAIT_MAX <= env.now.mono =>
+                Stage::Asking { repeated, .. }
+                    if self.operator.is_some() && repeated.since + OPERATOR_WAIT_MAX <= env.now.mono =>
                 {
                     return Step::Failed("the primary region has not responded".to_owned());
                 }
@@ -228,30 +223,17 @@ impl Sending {
                 let is_forced = self.operator.is_some();
                 let subscriptions = if is_forced { Vec::new() } else { subscriptions(log) };
                 let request = Request { number: self.last_request, is_forced, subscriptions, entries };
-                Stage::Asking { request, since: env.now.mono, sent: None }
+                Stage::Asking { request, repeated: RepeatedRequest::new(env.now.mono) }
             }
         }
     }
 
-    /// Sends the request on each new attempt of this region's link, and again after a pause.
     fn ask(&mut self, path: &mut DataPath, publisher: &mut Publisher, env: &mut TopicEnv<'_>) {
-        let Stage::Asking { request, since, sent } = &mut self.stage else { return };
-        if path.log.is_copy_primary() {
-            if publisher.is_idle() {
-                publisher.begin(Sender::Local, request.clone(), path);
-            }
-            return;
-        }
-        let now = env.now.mono;
-        let primary = path.log.copy_role().and_then(|role| env.core.region_names.get(&role.primary));
-        let streaming = |to| Some((to, path.replication.links.out.get(to)?.sender.as_ref()?.streaming_link()?));
-        let Some((to, link)) = primary.and_then(streaming) else {
-            *sent = None;
-            return;
-        };
-        if sent.is_none_or(|(used, resend_at)| used != link || resend_at <= now) {
-            *sent = Some((link, now + now.since(*since).clamp(RESEND_MIN, RESEND_MAX)));
-            send(env.out, to, RegionFrame::AckSync { link, payload: request.encode() });
+        let Stage::Asking { request, repeated } = &mut self.stage else { return };
+        if !path.log.is_copy_primary() {
+            repeated.send_if_due(|| request.encode(), path, env);
+        } else if publisher.is_idle() {
+            publisher.begin(Sender::Local, request.clone(), path);
         }
     }
 

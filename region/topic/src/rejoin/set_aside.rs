@@ -4,7 +4,7 @@
 //! that the primary may have aborted. The primary skips those that it shows.
 
 use super::Step;
-use super::writer::TailWriter;
+use super::writer::SetWriter;
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::{Completion, Requester, Ticket};
@@ -18,7 +18,7 @@ use context::outbox::Progress;
 use entry::EntryView;
 use link::ReadFailed;
 use link::copy::ends::has_same_writer;
-use managed::Entry;
+use managed::{Entry, SetName};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::region::CopyOffer;
@@ -93,7 +93,7 @@ pub(super) struct SetAside {
     /// Those that have chunks on both sides of the cut.
     divided: BTreeSet<Bytes>,
     has_searched_chunks: bool,
-    writer: TailWriter,
+    writer: SetWriter,
 }
 
 impl SetAside {
@@ -108,7 +108,7 @@ impl SetAside {
             begun: BTreeSet::new(),
             divided: BTreeSet::new(),
             has_searched_chunks: false,
-            writer: TailWriter::default(),
+            writer: SetWriter::new(SetName::Tail),
         }
     }
 
@@ -116,7 +116,7 @@ impl SetAside {
         self.plan
     }
 
-    pub(super) fn abandon(self, log: &mut TopicLog, now: Now) {
+    pub(super) fn abandon(mut self, log: &mut TopicLog, now: Now) {
         self.writer.discard(log, now);
     }
 
@@ -183,7 +183,7 @@ impl SetAside {
                 continue;
             }
             if let Some(late) = self.select(entry, is_after_cut, log) {
-                self.writer.push(&late);
+                self.writer.push(late.encode());
             }
             self.previous = position;
         }
@@ -236,7 +236,7 @@ impl SetAside {
         self.previous = self.read;
         self.begun.clear();
         self.has_searched_chunks = true;
-        std::mem::take(&mut self.writer).discard(log, now);
+        self.writer.discard(log, now);
     }
 
     fn commit(&mut self, new: Vec<base::LedgerId>, log: &mut TopicLog, now: Now) {

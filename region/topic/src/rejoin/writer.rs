@@ -1,17 +1,15 @@
-//! Writes one new ledger for the set of a log's tail. It is created with the first entry.
+//! Writes one new ledger for an attached set. It is created with the first entry.
 
 use crate::log::TopicLog;
 use crate::log::requests::{Requester, Ticket};
-use crate::log::tail::TailEntry;
 use base::{EntryData, LedgerId, Now};
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, SetName};
 use std::collections::{BTreeSet, VecDeque};
 
 const IN_FLIGHT_MAX: usize = 64;
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Draft {
-    #[default]
     Absent,
     Creating,
     Open(LedgerId),
@@ -19,17 +17,22 @@ enum Draft {
     Closed(LedgerId),
 }
 
-#[derive(Debug, Default)]
-pub(super) struct TailWriter {
+#[derive(Debug)]
+pub(super) struct SetWriter {
+    set: SetName,
     draft: Draft,
     queued: VecDeque<EntryData>,
     pending: BTreeSet<Ticket>,
     error: Option<String>,
 }
 
-impl TailWriter {
-    pub(super) fn push(&mut self, entry: &TailEntry) {
-        self.queued.push_back(entry.encode());
+impl SetWriter {
+    pub(super) fn new(set: SetName) -> Self {
+        Self { set, draft: Draft::Absent, queued: VecDeque::new(), pending: BTreeSet::new(), error: None }
+    }
+
+    pub(super) fn push(&mut self, entry: EntryData) {
+        self.queued.push_back(entry);
     }
 
     /// Whether the caller may read further entries.
@@ -62,7 +65,7 @@ impl TailWriter {
         match self.draft {
             Draft::Absent if !self.queued.is_empty() => {
                 self.draft = Draft::Creating;
-                self.request(AttachmentRequest::Create { set: SetName::Tail }, log, now);
+                self.request(AttachmentRequest::Create { set: self.set }, log, now);
             }
             Draft::Open(ledger) => {
                 while self.pending.len() < IN_FLIGHT_MAX
@@ -91,9 +94,10 @@ impl TailWriter {
         }
     }
 
-    /// Deletes the ledger unless it is committed. One that is still being created is deleted when the log closes.
-    pub(super) fn discard(self, log: &mut TopicLog, now: Now) {
-        if let Draft::Open(ledger) | Draft::Closing(ledger) | Draft::Closed(ledger) = self.draft {
+    /// Begins again, and deletes the ledger unless it is committed. One that is still being created is deleted when the log closes.
+    pub(super) fn discard(&mut self, log: &mut TopicLog, now: Now) {
+        let draft = std::mem::replace(self, Self::new(self.set)).draft;
+        if let Draft::Open(ledger) | Draft::Closing(ledger) | Draft::Closed(ledger) = draft {
             log.request_attachment(Requester::Rejoin, now, AttachmentRequest::Discard { ledger });
         }
     }

@@ -6,7 +6,9 @@
 pub(crate) mod late_frames;
 pub(crate) mod receiving;
 pub(crate) mod sending;
+mod sized;
 mod update;
+pub(crate) mod value_frames;
 
 use base::Mono;
 use base::lazy_box::LazyBox;

@@ -11,12 +11,13 @@
 //! | `02 ff ff ff ff 0f`, and `40` or `41` | edits of delayed messages | their confirmation |
 //! | `60` | a chunk of an exact copy's progress | its confirmation |
 //! | `61` | a standby's late messages | the primary's response |
+//! | `62` | a standby's request for the compacted log | a part of it |
 //! | `70` | | the layout of offsets |
 //! | `72` | | the topic's properties |
 //! | `7e` | | the entry formats that the receiver stores |
 //! | `7f` | | the state of the replica |
 
-use crate::replication::copy::late_frames;
+use crate::replication::copy::{late_frames, value_frames};
 use crate::replication::links::properties::PropertiesReport;
 use crate::replication::links::replicas::ReplicaState;
 use base::Position;
@@ -48,6 +49,7 @@ pub enum SyncMessage {
     DelayEdits(EditFrame),
     Progress(Chunk),
     Late(late_frames::Request),
+    Values(value_frames::Request),
     /// A message of a newer version.
     Unknown,
     /// Acknowledgements that this version cannot read.
@@ -61,6 +63,9 @@ impl SyncMessage {
         }
         if let Some(request) = late_frames::Request::decode(payload) {
             return Self::Late(request);
+        }
+        if let Some(request) = value_frames::Request::decode(payload) {
+            return Self::Values(request);
         }
 
         // These begin like a frame of positions, so they are tried before it.
@@ -99,6 +104,7 @@ pub enum SyncReply {
     Subscriptions(SubscriptionReply),
     Progress(Confirmation),
     Late(late_frames::Response),
+    Values(Box<value_frames::Response>),
     /// A message of a newer version.
     Unknown,
 }
@@ -113,6 +119,9 @@ impl SyncReply {
         }
         if let Some(response) = late_frames::Response::decode(payload) {
             return Self::Late(response);
+        }
+        if let Some(response) = value_frames::Response::decode(payload) {
+            return Self::Values(Box::new(response));
         }
         if let Some(state) = ReplicaState::decode(payload) {
             return Self::ReplicaState(Box::new(state));

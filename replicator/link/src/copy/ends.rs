@@ -74,6 +74,7 @@ mod tests {
             primary: RegionId(3),
             ends: vec![at(0, 1, 9, 5), at(48, 2, 4, 7)],
             inherited: vec![],
+            values_end: Position::EARLIEST,
         };
         let diverged = |last_common| Comparison::Diverged { last_common };
         let cases = [

@@ -9,6 +9,7 @@ use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use api::late::{HoldReason, LateOp};
 use base::SubscriptionName;
 use managed::SetName;
+use std::time::Duration;
 use tenancy::Retention;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
@@ -105,6 +106,37 @@ fn a_value_with_a_newer_one_is_held_until_it_is_dropped() {
     assert_eq!(late(&mut regions, LateOp::Publish(None)), [(HoldReason::Superseded, 1)], "publishing I2");
     assert_eq!(read(&mut regions, WEST, 5), ["new", "kept"]);
     assert_eq!(late(&mut regions, LateOp::Drop(Some(HoldReason::Superseded))), []);
+    assert!(!has_set(&regions));
+}
+
+#[test]
+fn a_log_that_is_compacted_beyond_its_cut_gets_the_values_that_only_the_primarys_compacted_log_has() {
+    let mut regions = copied(|_| ());
+    let mut sequence = 0..;
+    let mut put = |regions: &mut Regions, at: usize, key: &str, value: &str| {
+        let metadata = MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() };
+        regions.brokers[at].send(1, sequence.next().unwrap(), metadata, value.as_bytes());
+        regions.brokers[at].topic_op(TopicOp::Compact);
+        run(regions, 3);
+    };
+    put(&mut regions, EAST, "first", "only compacted");
+    regions.brokers.iter_mut().for_each(|broker| broker.advance(Duration::from_secs(3_600)));
+    run(&mut regions, 3);
+    regions.brokers[WEST].advance(Duration::from_secs(3_600));
+    assert_eq!(positions(&regions, WEST), []);
+
+    connect_producer(&mut regions, EAST);
+    regions.drops = |_| true;
+    put(&mut regions, EAST, "second", "late");
+    fail_over(&mut regions);
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 20);
+    regions.brokers[WEST].topic_op(TopicOp::Compact);
+    run(&mut regions, 25);
+    let summaries =
+        [EAST, WEST].map(|at| log(&regions, at).compacted().summary().map(|all| (all.entries, all.horizon)));
+    assert_eq!((summaries[EAST], summaries[EAST].unwrap().0), (summaries[WEST], 2), "values I1");
     assert!(!has_set(&regions));
 }
 

@@ -5,6 +5,7 @@
 //! | `AckSync` | `61`, the request's number, `01` for an operator's and otherwise `00`; the subscriptions as JSON, and the head and the body of each entry, each after its length |
 //! | `AckSyncReply` | `61`, the response as JSON |
 
+use super::sized::{put_sized, take_sized};
 use crate::log::tail::TailEntry;
 use api::late::HoldReason;
 use base::{Position, SubscriptionName, varint};
@@ -51,6 +52,7 @@ impl Request {
         let rest = &mut payload.strip_prefix(&[MARKER])?;
         let number = varint::take(rest).ok()?;
         let is_forced = *rest.split_off_first()? == 1;
+        let rest = &mut Bytes::copy_from_slice(rest);
         let subscriptions = serde_json::from_slice(&take_sized(rest)?).ok()?;
         let mut entries = Vec::new();
         while !rest.is_empty() {
@@ -58,16 +60,6 @@ impl Request {
         }
         Some(Self { number, is_forced, subscriptions, entries })
     }
-}
-
-fn put_sized(out: &mut Vec<u8>, bytes: &[u8]) {
-    varint::put(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
-}
-
-fn take_sized(rest: &mut &[u8]) -> Option<Bytes> {
-    let length = usize::try_from(varint::take(rest).ok()?).ok()?;
-    rest.split_off(..length).map(Bytes::copy_from_slice)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

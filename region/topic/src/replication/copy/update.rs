@@ -1,9 +1,10 @@
 //! One update of a topic's progress: a JSON header, the changes of the cursor ledger, and the state of producers. The first two
 //! follow their lengths, in LEB128.
 
+use super::sized::{put_sized, take_sized};
 use crate::log::copy::PrimaryView;
 use api::properties::CREATED_AFTER;
-use base::{NamespaceName, Position, varint};
+use base::{NamespaceName, Position};
 use bytes::Bytes;
 use managed::{Cursor, RequiredCursor};
 use serde::{Deserialize, Serialize};
@@ -62,10 +63,8 @@ impl Update {
         // Numbers and strings always serialise.
         let header = serde_json::to_vec(&self.header).unwrap_or_default();
         let mut out = Vec::new();
-        for part in [&header[..], &self.cursors] {
-            varint::put(&mut out, part.len() as u64);
-            out.extend_from_slice(part);
-        }
+        put_sized(&mut out, &header);
+        put_sized(&mut out, &self.cursors);
         out.extend_from_slice(&self.producers);
         out.into()
     }
@@ -75,13 +74,4 @@ impl Update {
         let cursors = take_sized(&mut message)?;
         Some(Self { header, cursors, producers: message })
     }
-}
-
-fn take_sized(message: &mut Bytes) -> Option<Bytes> {
-    let mut rest = &message[..];
-    let length = usize::try_from(varint::take(&mut rest).ok()?).ok()?;
-    let (part, left) = rest.split_at_checked(length)?;
-    let part = message.slice_ref(part);
-    *message = message.slice_ref(left);
-    Some(part)
 }

@@ -145,16 +145,21 @@ pub(super) async fn silent_client_loses_its_deliveries(script: &mut Script) -> R
 pub(super) async fn stream_is_read_again_from_an_offset(script: &mut Script) -> Result {
     // Higher offsets are refused while several regions publish.
     let middle = usize::from(!script.has_several_regions());
+    let has_gap = script.may_start_above_gap();
     let Script { client, name, .. } = script;
     let bodies = ["a", "b", "c"];
     client.declare_queue(name, &json!({ "x-queue-type": "stream" })).await?;
     client.call(method!(Basic, basic::Qos, prefetch_count = 1u16)).await?;
     client.fill(name, &bodies).await?;
-    for (start, first) in [(json!("first"), 0), (json!(middle), middle), (json!("last"), 2)] {
+    let mut first_offset = (!has_gap).then_some(0);
+    for (start, first) in [(Some("first"), 0), (None, middle), (Some("last"), 2)] {
+        let start = start.map_or_else(|| json!(first_offset.unwrap_or(0) + middle as i64), |name| json!(name));
         client.consume(name, "", &json!({ "x-stream-offset": start })).await?;
-        for (offset, body) in (0i64..).zip(bodies).skip(first) {
+        for (index, body) in (0i64..).zip(bodies).skip(first) {
             let delivery = client.delivery().await?;
-            expect(delivery.header("x-stream-offset").and_then(|value| value.as_long_long_int()), Some(offset))?;
+            let offset = delivery.header("x-stream-offset").and_then(|value| value.as_long_long_int());
+            first_offset = first_offset.or(offset);
+            expect(offset, Some(first_offset.unwrap_or(0) + index))?;
             expect(delivery.body, body)?;
             client.ack(delivery.tag);
         }

@@ -26,6 +26,11 @@ impl Script {
         self.endpoint.layout.regions > 1
     }
 
+    /// After a failover, a new topic of exact copies starts above the offsets that the former primary may have used.
+    pub(super) fn may_start_above_gap(&self) -> bool {
+        self.endpoint.layout.options.geo.primary.has_copies && self.app.operations().has_failover()
+    }
+
     pub(super) async fn start(endpoint: &Endpoint) -> Result<Self> {
         let app = endpoint.app.clone();
         let region = endpoint.region();

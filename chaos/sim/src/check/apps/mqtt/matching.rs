@@ -46,10 +46,12 @@ fn may_match(run: &Run<'_>, subscription: &Subscription, message: &Message, deli
     }
     let sent = message.publish.sent;
     let had_ended = unsubscribe.is_some_and(|request| run.is_durable_by(&request, sent));
-    let is_excluded =
-        subscription.no_local && message.session == Some(subscription.session) && run.is_durable_by(subscribe, sent);
-    // A change of the primary can route a message again.
     let is_late = run.history.has_copies && run.durable(&message.publish).is_none();
+    // A message names its session only while that has a subscription with No Local, and a failover may undo an UNSUBSCRIBE.
+    let is_anonymous = is_late && unsubscribe.is_some_and(|request| request.sent <= sent);
+    let is_own = message.session == Some(subscription.session) && !is_anonymous;
+    let is_excluded = subscription.no_local && is_own && run.is_durable_by(subscribe, sent);
+    // A change of the primary can route a message again.
     let began_later =
         message.publish.confirmed.filter(|_| !is_late).zip(subscribe.confirmed).is_some_and(|(stored, granted)| {
             stored.region == granted.region
