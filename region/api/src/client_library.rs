@@ -5,7 +5,8 @@
 pub enum ClientLibrary {
     /// C++ and the clients built on it, Python and Node.js. It retries its first SUBSCRIBE only when a `CloseConsumer` follows the
     /// error (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0). It closes the whole connection when it gets
-    /// `ReachedEndOfTopic`, which it does not know (`ClientConnection::handleIncomingCommand`).
+    /// `ReachedEndOfTopic`, which it does not know (`ClientConnection::handleIncomingCommand`). A connected producer deadlocks if it
+    /// sends while `TopicMigrated` arrives, which locks the connection and the producer in the other order (`handleTopicMigrated`).
     Cpp,
     /// It reconnects once for an error and once for a `CloseConsumer`. After each successful SUBSCRIBE another goroutine drops the
     /// entry in hand and sends FLOW; if two of these overlap, the second drops an entry that the first has requested

@@ -15,7 +15,7 @@ use crate::replication::sync_frames::SyncMessage;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::mark_unconfirmed;
 use api::client::Durability;
-use api::event::{ClientEvent, Redirected};
+use api::event::ClientEvent;
 use api::properties::REPLICATED;
 use api::request::AckRequest;
 use base::{RegionName, SubscriptionName};
@@ -122,10 +122,7 @@ impl DataPath {
         self.publishing.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
         for key in self.publishing.producers.take_all() {
             let api::client::ProducerKey { conn, producer_id } = key;
-            env.out.emit(
-                conn,
-                ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls: redirect.clone() },
-            );
+            env.out.redirect_connected_producer(conn, producer_id, redirect.clone());
             env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
             self.publishing.queue.close_in_order(key, ClientEvent::ProducerClosed { producer_id }, env);
         }

@@ -115,6 +115,24 @@ fn standby_clients_are_redirected_except_those_of_local_subscriptions() {
     assert_eq!(regions.texts(WEST, 4), ["a"]);
 }
 
+#[test]
+fn a_producer_of_the_cpp_client_is_redirected_only_while_it_cannot_send() {
+    let mut regions = regions();
+    let west = &mut regions.brokers[WEST];
+    west.open(5);
+    let client_version = "Pulsar-CPP-v4.2.0".to_owned();
+    west.send_command(5, CommandConnect { protocol_version: Some(21), client_version, ..CommandConnect::default() });
+    west.produce(5, named(1, "cpp"));
+    west.lines(5);
+    set_primary(&mut regions, EAST, EAST);
+    assert_eq!(regions.brokers[WEST].lines(5), ["close producer 1"], "redirects I8");
+    regions.brokers[WEST].produce(5, named(9, "cpp"));
+    assert_eq!(
+        regions.brokers[WEST].lines(5),
+        [format!("moved producer 1 {TO_EAST}"), "error 9 ServiceNotReady".to_owned()]
+    );
+}
+
 trait Unreplicated {
     fn unreplicated(self) -> Self;
 }

@@ -12,6 +12,14 @@ impl Outbox {
         self.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client) && client.can_reach(urls))
     }
 
+    /// Tells a connected producer where it is served after its close. One of [`ClientLibrary::Cpp`] learns that from its next lookup
+    /// or request.
+    pub fn redirect_connected_producer(&mut self, conn: ConnId, producer_id: u64, urls: BrokerUrls) {
+        if self.library(conn) != ClientLibrary::Cpp {
+            self.emit(conn, ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls });
+        }
+    }
+
     /// Sends a consumer whose SUBSCRIBE has just succeeded to other brokers. For [`ClientLibrary::Go`] that waits for the consumer's
     /// FLOW, which shows that it has finished with this SUBSCRIBE.
     pub fn redirect_new_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {

@@ -8,7 +8,7 @@ use crate::non_persistent::NonPersistentTopic;
 use crate::publishing::producers::Admission;
 use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
 use api::client::ProducerKey;
-use api::event::{ClientEvent, ErrorCode, Redirected};
+use api::event::{ClientEvent, ErrorCode};
 use base::TopicName;
 use context::primary::Routing;
 
@@ -123,8 +123,7 @@ impl NonPersistentTopic {
         let redirect = redirect_urls(&self.name, to, env);
         let waiting = self.producers.take_waiting().into_iter().map(|spec| spec.key);
         for key in waiting.chain(self.producers.take_all()) {
-            let handle = Redirected::Producer(key.producer_id);
-            env.out.emit(key.conn, ClientEvent::Redirect { handle, urls: redirect.clone() });
+            env.out.redirect_connected_producer(key.conn, key.producer_id, redirect.clone());
             send_close_producer(key, env);
         }
     }

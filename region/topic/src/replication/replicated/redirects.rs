@@ -10,6 +10,7 @@
 //! - I7  a new client gets a success response before it is redirected. A consumer of the official C++ client hangs for ever, with
 //!   its connection, if redirected while its command is unanswered (`ClientConnection::handleTopicMigrated` of 4.2.0); the Go
 //!   client gives up if its first command is rejected.
+//! - I8  a producer of the C++ client is redirected only while its command is unanswered, because it cannot be sending then.
 
 use crate::TopicEnv;
 use crate::call::spec::{ProducerSpec, SubscribeSpec, reject_consumer};
@@ -68,6 +69,7 @@ pub fn redirect_if_remote(
     let conn = spec.key.conn;
     let producer_id = spec.key.producer_id;
     let is_accepted = match last {
+        _ if env.out.library(conn) == ClientLibrary::Cpp => false, // I8
         LastSequenceId::Known(last) if env.out.can_redirect(conn, &redirect) => {
             env.out.emit(conn, ClientEvent::ProducerReady(spec.ready(last, spec.topic_epoch))); // I7
             true
