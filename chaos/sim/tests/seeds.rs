@@ -325,6 +325,22 @@ fn exact_copies_follow_switchovers() {
 }
 
 #[test]
+fn exact_copies_rejoin_after_failovers() {
+    let pins = Pins { geography: Some(Geography::Failover), ..Pins::default() };
+    let kafka = Kind::Workload(Workload::Kafka);
+    // Each has a tail. The Kafka seeds also have held results, and offsets that the failover loses.
+    let seeds =
+        [(Kind::Protected, 9), (Kind::Protected, 109), (Kind::Lease, 5), (Kind::Lease, 44), (kafka, 4), (kafka, 43)];
+    for (kind, seed) in seeds.into_iter().chain([(Kind::Workload(Workload::Mqtt), 19)]) {
+        let mut options = kind.pinned_options(seed, &pins);
+        assert!(options.geo.primary.protected);
+        options.geo.primary.has_copies = true;
+        let flags = if kind.is_composed() { "--copies --geography failover" } else { "--copies" };
+        assert_passes(options, &format!("{} {flags}", kind.name()));
+    }
+}
+
+#[test]
 fn seeds_of_every_kind_pass_and_replay_identically() {
     for kind in Kind::all() {
         let seeds = match kind {

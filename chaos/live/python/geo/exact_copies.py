@@ -5,7 +5,6 @@ Usage: exact_copies.py DIRECTORY [NODES]
 
 import json
 import sys
-from collections import Counter
 
 from geo import late_messages
 from geo.kinds import NAMESPACE, TIMEOUT, kafka, meter
@@ -15,8 +14,6 @@ from geo.witness import protect, record
 from kafka.kafka_clients import values
 from region import until
 from services.fixtures import amqp_channel
-
-EACH_ONCE = (Counter(range(INPUTS)), set())
 
 
 def protect_with_copies(primary: Site, standby: Site) -> None:
@@ -59,6 +56,13 @@ def lose_primary(east: Site, west: Site) -> list[int]:
     return pipeline.committed
 
 
+def assert_each_result_once(site: Site, *topics: str) -> None:
+    for topic in topics:
+        counts, late = kafka_results(site, topic)
+        wrong = {number: counts[number] for number in range(INPUTS) if counts[number] != 1}
+        assert not wrong and not late, (topic, wrong, late)
+
+
 def held(site: Site) -> dict[str, dict[str, int]]:
     """For each topic, the number of held messages by reason."""
     topics = json.loads(site.must("geo", "late", "--namespace", NAMESPACE, "-o", "json"))["topics"]
@@ -82,7 +86,7 @@ def main(folder: str, nodes: int = 1) -> None:
     again = KafkaPipeline(west)
     for thread in again.threads:
         thread.join()
-    assert [kafka_results(west, topic) for topic in OUTPUTS] == [EACH_ONCE] * 2
+    assert_each_result_once(west, *OUTPUTS)
     repeated = set(lost) & set(again.committed)
     assert repeated and len(again.committed) < INPUTS, "some transactions have crossed, and some have not"
 
@@ -92,12 +96,13 @@ def main(folder: str, nodes: int = 1) -> None:
     assert all(reasons["input"] >= len(repeated) for reasons in held(west).values()), held(west)
     for protocol, found in late_messages.marks(west, 3).items():
         assert found == {0: None, 1: "east", 2: None}, (protocol, found)
-    assert [kafka_results(west, topic) for topic in OUTPUTS] == [EACH_ONCE] * 2
+    assert_each_result_once(west, *OUTPUTS)
 
     west.must("geo", "late", "--topic", f"{NAMESPACE}/debits", "--publish", "--reason", "input")
     assert kafka_results(west, "debits")[1] >= repeated
     west.must("geo", "late", "--namespace", NAMESPACE, "--drop")
-    assert held(west) == {} and kafka_results(west, "credits") == EACH_ONCE
+    assert held(west) == {}
+    assert_each_result_once(west, "credits")
 
     before = [offsets(west, topic) for topic in ("events", *OUTPUTS)]
     west.must("geo", "failback", "--namespace", NAMESPACE, "--to", "east")

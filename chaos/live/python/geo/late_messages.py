@@ -21,7 +21,7 @@ def publish(site, number):
     text = b"%d" % number
     with closing(site.node.client()) as client:
         options = {"batching_enabled": True, "compression_type": pulsar.CompressionType.LZ4}
-        producer = client.create_producer(f"persistent://{NAMESPACE}/orders", **options)
+        producer = client.create_producer(f"persistent://{NAMESPACE}/payments", **options)
         producer.send_async(text, lambda *_: None)
         producer.flush()
     kafka(site).send("events", values(1, number), {"compression.type": "zstd"})
@@ -36,7 +36,7 @@ def publish(site, number):
 def marks(site, count):
     """For each protocol, the mark of each message by its number."""
     with closing(site.node.client()) as client:
-        reader = client.create_reader(f"persistent://{NAMESPACE}/orders", pulsar.MessageId.earliest)
+        reader = client.create_reader(f"persistent://{NAMESPACE}/payments", pulsar.MessageId.earliest)
         messages = [reader.read_next(TIMEOUT * 1000) for _ in range(count)]
         found = {"pulsar": {int(one.data()): one.properties().get(LATE) for one in messages}}
     until("Kafka has all records", lambda: len(kafka(site).read("events")) == count, TIMEOUT)

@@ -321,7 +321,9 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A region on empty disks gives no receipt for a protected namespace, and never counts as a complete standby.
     waiting("geo/emptied_region.py", 45),
     // A former primary rejoins as an exact copy: its messages are published late, and no exactly-once result is doubled.
-    waiting("geo/exact_copies.py", 40),
+    waiting("geo/exact_copies.py", 65),
+    // Python's producers send without a pause through switchovers.
+    waiting("geo/busy_producers.py", 25),
     // In the playground, messages continue after the primary is cut off.
     waiting("geo/playground_witness.py", 25),
     // Protection encrypts a standby first, and the check finds differing defaults and a removed standby.

@@ -37,7 +37,7 @@ pub(super) fn check_workload(history: &AppHistory, operations: &Operations, foun
     amqp::check(history, operations, found);
     check_apps(history, found);
     mqtt::check(history, operations, found);
-    kafka::check(&history.kafka, operations.has_failover(), found);
+    kafka::check(&history.kafka, operations.has_failover(), operations.moves(), found);
     if history.is_finished && history.confirmed == 0 && history.name != OPERATOR {
         let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
         found.push(Violation::new(ViolationKind::Liveness, text));

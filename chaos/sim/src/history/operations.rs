@@ -82,6 +82,15 @@ impl Operations {
         self.between(from_step, to_step).any(Action::is_failover)
     }
 
+    /// The target of each move of the primary, and the step in which it began.
+    pub fn moves(&self) -> Vec<(usize, u64)> {
+        let of_move = |one: &Operation| match one.action {
+            Action::Switchover { to } | Action::Failover { to } => Some((to, one.start_step)),
+            _ => None,
+        };
+        self.list.iter().filter_map(of_move).collect()
+    }
+
     pub fn move_between(&self, from_step: u64, to_step: u64) -> bool {
         self.between(from_step, to_step).any(Action::is_move)
     }

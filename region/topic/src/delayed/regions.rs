@@ -9,6 +9,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::delayed::admin::acknowledge;
+use crate::log::TopicLog;
 use crate::replication::replicated::{send_sync, send_sync_reply};
 use base::{Mono, Position, RegionName};
 use link::cursors::OriginLookup;
@@ -26,6 +27,14 @@ pub(super) struct EditExchange {
     kept_from: Option<Position>,
     /// Edits that could not be passed on or applied, because the entry's position in the other region is no longer known.
     pub(super) unmapped: u64,
+}
+
+fn find(origin: Position, log: &TopicLog) -> OriginLookup {
+    match log.copy_role() {
+        None => log.state().origin_index.find(origin),
+        Some(role) if !role.is_primary && origin > log.chain().last_stored() => OriginLookup::Before(None),
+        Some(_) => OriginLookup::At(origin),
+    }
 }
 
 impl EditExchange {
@@ -48,7 +57,8 @@ impl EditExchange {
             edited.iter().for_each(|position| sender.queue(*position));
             let link = links.out.get(region).and_then(|link| link.sender.as_ref()?.streaming_link());
             let origin_of = |local| {
-                let origin = log.state().origin_index.origin_of(local);
+                let origin =
+                    if log.copy_role().is_some() { Some(local) } else { log.state().origin_index.origin_of(local) };
                 self.unmapped += u64::from(origin.is_none());
                 origin
             };
@@ -101,7 +111,7 @@ impl EditExchange {
         let mut cancelled = Vec::new();
         env.out.work.add(edits.len() as u64);
         for (origin, edit) in edits {
-            match log.state().origin_index.find(origin) {
+            match find(origin, log) {
                 OriginLookup::At(local) if log.chain().contains(local) => {
                     let is_new = log.with_delays(|index, _| index.merge(local, edit));
                     cancelled.extend((is_new && edit == Edit::Cancelled).then_some(local));
@@ -111,7 +121,10 @@ impl EditExchange {
                 OriginLookup::At(_) | OriginLookup::Before(Some(_)) => (),
             }
         }
-        acknowledge(&cancelled, path, env);
+        // An exact copy gets the primary's acknowledgements.
+        if !path.log.is_copy_standby() {
+            acknowledge(&cancelled, path, env);
+        }
         missing
     }
 

@@ -146,7 +146,7 @@ impl SetAside {
                 return Step::Failed(reason);
             }
             match &self.stage {
-                Stage::Idle if !self.writer.has_room() => return Step::Continues,
+                Stage::Idle if !self.writer.has_room() || log.delays().is_loading() => return Step::Continues,
                 Stage::Idle if env.out.work.is_spent() => self.stage = Stage::Yielding(env.now.mono + YIELD_INTERVAL),
                 // Copies that were accepted before the primary changed may still be on their way to the disks.
                 Stage::Idle if log.ledger().appender().pending() > 0 => return Step::Continues,
@@ -179,7 +179,7 @@ impl SetAside {
         for entry in entries.into_iter().filter(|entry| !entry.data.head.is_empty()) {
             let position = entry.position;
             let is_after_cut = self.plan.cut.is_some_and(|cut| position > cut);
-            if log.is_aborted(position) && is_after_cut {
+            if is_after_cut && (log.is_aborted(position) || log.delays().is_cancelled(position)) {
                 continue;
             }
             if let Some(late) = self.select(entry, is_after_cut, log) {

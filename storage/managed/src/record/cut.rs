@@ -44,8 +44,8 @@ impl ManagedRecord {
     /// Takes one step for the log with the key `log`, and adds its writes (I1).
     pub(crate) fn cut(&mut self, cut: Cut, removed: &[LedgerReplicas], log: &str, writes: &mut Vec<Write>) {
         let last = self.effective_end(cut);
-        // The indexes name entries by their positions. The store deletes the ledgers that are no longer listed.
-        let mut derived = vec![SetName::Keys, SetName::Delay];
+        // The index of keys may name an entry that is cut. The store deletes the ledgers that are no longer listed.
+        let mut derived = vec![SetName::Keys];
         if last == Position::EARLIEST {
             derived.push(SetName::Compacted);
             self.next_index = self.next_index.max(cut.next_index);

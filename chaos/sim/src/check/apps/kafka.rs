@@ -19,7 +19,7 @@ use crate::check::{PER_CHECK_MAX, Violation, ViolationKind};
 use crate::history::apps::kafka::KafkaHistory;
 use evidence::Evidence;
 
-pub(super) fn check(history: &KafkaHistory, has_failover: bool, found: &mut Vec<Violation>) {
+pub(super) fn check(history: &KafkaHistory, has_failover: bool, moves: Vec<(usize, u64)>, found: &mut Vec<Violation>) {
     type Check = fn(&Evidence<'_>) -> Vec<String>;
     let checks: [(ViolationKind, Check); _] = [
         (ViolationKind::FatalError, errors::check_retriable),
@@ -41,7 +41,7 @@ pub(super) fn check(history: &KafkaHistory, has_failover: bool, found: &mut Vec<
         (ViolationKind::Lost, groups::check_nothing_skipped),
         (ViolationKind::AckForgotten, groups::check_share_acknowledgements),
     ];
-    let evidence = Evidence::new(history, has_failover);
+    let evidence = Evidence::new(history, has_failover, moves);
     for (kind, check) in checks {
         found.extend(check(&evidence).into_iter().take(PER_CHECK_MAX).map(|text| Violation::new(kind, text)));
     }

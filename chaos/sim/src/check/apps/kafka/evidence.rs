@@ -14,13 +14,15 @@ pub(super) struct Observation {
 pub(super) struct Evidence<'a> {
     pub(super) history: &'a KafkaHistory,
     pub(super) has_failover: bool,
+    /// The target of each move of the primary, and the step in which it began.
+    moves: Vec<(usize, u64)>,
     pub(super) observations: Vec<Observation>,
     /// The durable records that are known, by [`Self::log_id`] and partition.
     pub(super) logs: BTreeMap<(usize, &'a Partition), Log>,
 }
 
 impl<'a> Evidence<'a> {
-    pub(super) fn new(history: &'a KafkaHistory, has_failover: bool) -> Self {
+    pub(super) fn new(history: &'a KafkaHistory, has_failover: bool, moves: Vec<(usize, u64)>) -> Self {
         let mut observations = Vec::new();
         for fetch in &history.fetches {
             let region = fetch.trip.region;
@@ -33,7 +35,7 @@ impl<'a> Evidence<'a> {
             let stored_at = history.records[record].stored_at;
             observations.extend(stored_at.map(|(region, offset)| Observation { region, offset, record }));
         }
-        let mut evidence = Self { history, has_failover, observations, logs: BTreeMap::new() };
+        let mut evidence = Self { history, has_failover, moves, observations, logs: BTreeMap::new() };
         for Observation { region, offset, record } in &evidence.observations {
             let partition = &history.records[*record].partition;
             if !evidence.is_cut(partition, *offset) {
@@ -76,7 +78,11 @@ impl<'a> Evidence<'a> {
 
     /// Whether the second request must see the effect of the first.
     pub(super) fn is_ordered(&self, first: RoundTrip, second: RoundTrip) -> bool {
-        first.precedes(second) && self.log_id(first.region) == self.log_id(second.region)
+        // An exact copy that becomes the primary again has replaced its own progress by the other region's.
+        let has_returned =
+            |(region, step): &(usize, u64)| *region == second.region && (first.sent..second.received).contains(step);
+        let is_replaced = self.history.has_copies && self.has_failover && self.moves.iter().any(has_returned);
+        first.precedes(second) && self.log_id(first.region) == self.log_id(second.region) && !is_replaced
     }
 }
 
@@ -94,10 +100,9 @@ pub(crate) fn durable_records(history: &KafkaHistory, step: u64) -> BTreeSet<Rec
     }
     // A former primary holds the results whose input has been processed again. The final log shows whether it has.
     if history.has_copies {
-        let sources = durable.iter().filter_map(|number| Some((history.records[*number].source?, *number)));
-        let mut results = BTreeMap::<_, usize>::new();
-        sources.for_each(|(input, _)| *results.entry(input).or_default() += 1);
-        durable.retain(|number| history.records[*number].source.is_none_or(|input| results[&input] == 1));
+        let results = durable.iter().filter_map(|number| Some((history.records[*number].source?, *number)));
+        let last_results: BTreeMap<_, _> = results.collect();
+        durable.retain(|number| history.records[*number].source.is_none_or(|input| last_results[&input] == *number));
     }
     durable
 }

@@ -37,7 +37,7 @@ fn kinds(has_failover: bool, change: impl FnOnce(&mut KafkaHistory)) -> Vec<Kind
     let mut history = correct();
     let mut found = Vec::new();
     change(&mut history);
-    check(&history, has_failover, &mut found);
+    check(&history, has_failover, Vec::new(), &mut found);
     found.iter().map(|violation| violation.kind).collect()
 }
 
