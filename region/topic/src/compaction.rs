@@ -278,7 +278,8 @@ impl State {
     fn protect(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
         let horizon = log.compacted().horizon();
         self.has_compacted_log = horizon.is_some();
-        let before_first_run = if self.requested_ms.is_some() { Position::EARLIEST } else { Position::LATEST };
+        let is_run_due = self.requested_ms.is_some() || log.lacks_first_compaction();
+        let before_first_run = if is_run_due { Position::EARLIEST } else { Position::LATEST };
         let hold = horizon.map_or(before_first_run, |horizon| horizon.min(self.readers.hold()));
         // Each call may trim, so what keeps more comes first.
         if horizon.is_none() {
@@ -398,6 +399,9 @@ impl State {
     ) {
         if result.is_err() {
             self.trigger.record_run(env.now.mono, false);
+        }
+        if result.is_ok() && log.compacted().horizon().is_none() {
+            log.forget_inherited_horizon(env.now);
         }
         if let Some(id) = self.deletion.take() {
             self.requested_ms = None;

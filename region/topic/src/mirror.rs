@@ -31,6 +31,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) enum Outstanding {
     Compact,
     CompactAgain,
+    DeleteCompaction,
     /// Deletes the records before this local offset.
     DeleteBefore(u64),
     /// Deletes the entries up to a local position, which these origin positions cover.
@@ -175,10 +176,17 @@ pub(crate) fn outstanding(
 /// What the primary had done as of the last update of an exact copy. A region that has taken over still completes it.
 pub(crate) fn outstanding_in_copy(log: &TopicLog) -> impl Iterator<Item = Outstanding> + use<> {
     let state = log.primary_view().map(|view| view.state);
-    let horizon = state.and_then(|state| state.horizon).filter(|_| log.is_copy_standby());
+    let horizon =
+        state.and_then(|state| state.horizon).filter(|_| log.is_copy_standby() || log.lacks_first_compaction());
     let first_uncompacted = log.chain().next(log.compacted().horizon().unwrap_or(Position::EARLIEST));
     let is_due = log.chain().contains(first_uncompacted) && !log.settings().is_kafka_compacted();
-    let compact = horizon.filter(|horizon| is_due && first_uncompacted <= *horizon);
+    let compact = horizon.filter(|horizon| is_due && first_uncompacted <= *horizon).map(|_| Outstanding::Compact);
+    // With a threshold, each region compacts by itself.
+    let is_undone = state.is_some_and(|state| state.horizon.is_none())
+        && log.is_copy_standby()
+        && log.compacted().horizon().is_some()
+        && log.settings().policies.storage.compaction_threshold_bytes.is_none();
+    let compact = compact.or_else(|| is_undone.then_some(Outstanding::DeleteCompaction));
 
     let truncated = state.and_then(|state| state.truncated).filter(|last| Some(*last) > log.last_truncated());
     let truncate = truncated.map(|last| {
@@ -191,7 +199,7 @@ pub(crate) fn outstanding_in_copy(log: &TopicLog) -> impl Iterator<Item = Outsta
         }
     });
     let terminate = state.is_some_and(|state| state.is_terminated) && log.terminated().is_none();
-    [compact.map(|_| Outstanding::Compact), truncate, terminate.then_some(Outstanding::Terminate)].into_iter().flatten()
+    [compact, truncate, terminate.then_some(Outstanding::Terminate)].into_iter().flatten()
 }
 
 /// Whether the entries that the other region has compacted have arrived, and the last of them is not compacted here.

@@ -41,9 +41,14 @@ pub struct CopyRole {
 }
 
 impl CopyRole {
-    /// `None` also if the topic is not replicated, or not with the primary region.
+    /// `None` also if the topic is left out of its namespace's replication, or is not replicated with the primary region.
     pub(crate) fn of(name: &TopicName, remote_regions: &BTreeSet<RegionName>, core: &BrokerContext) -> Option<Self> {
-        let copies = core.log_copies(name.namespace()).filter(|_| !remote_regions.is_empty())?;
+        let copies = core.log_copies(name.namespace())?;
+        // A primary whose standbys were removed may have yet to recover from its failover, and may get new ones.
+        let has_no_standby = core.directory.namespace(name.namespace())?.replication_clusters.len() < 2;
+        if remote_regions.is_empty() && !has_no_standby {
+            return None;
+        }
         let primary = core.directory.protected_primary(name.namespace())?;
         let is_primary = *primary == core.options.region_name;
         // A primary that is not registered yet can open no link, and its registration changes the role.

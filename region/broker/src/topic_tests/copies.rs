@@ -347,6 +347,46 @@ fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open
 }
 
 #[test]
+fn a_standby_that_hears_of_a_compaction_and_its_trim_at_once_keeps_the_values_until_the_primary_deletes_them() {
+    let mut regions = copied(|_| ());
+    let metadata = MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() };
+    regions.brokers[EAST].send(1, 0, metadata, b"v");
+    run(&mut regions, 1);
+    regions.drops = transactions::is_progress;
+    regions.brokers[EAST].topic_op(TopicOp::Compact);
+    for _ in 0..2 {
+        run(&mut regions, 2);
+        regions.brokers.iter_mut().for_each(|broker| broker.advance(std::time::Duration::from_secs(3_600)));
+    }
+    assert_eq!(positions(&regions, EAST), []);
+    regions.drops = |_| false;
+    run(&mut regions, 10);
+    assert_eq!(log(&regions, WEST).compacted().summary().map(|summary| summary.entries), Some(1));
+
+    let name = SubscriptionName::parse("__compaction").unwrap();
+    regions.brokers[EAST].topic_op(TopicOp::DeleteSubscription { name, force: Force::No });
+    run(&mut regions, 10);
+    assert_eq!(log(&regions, WEST).compacted().horizon(), None);
+}
+
+#[test]
+fn a_primary_whose_standby_is_removed_still_skips_the_gap_of_its_failover() {
+    let mut regions = retaining();
+    regions.publish(EAST, &["a"]);
+    regions.cut();
+    regions.drops = |_| true;
+    change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+    regions.brokers[WEST].set_policies(|policies| {
+        policies.replication_clusters = [region(WEST)].into();
+        policies.retention = Some(Retention::new(-1, -1));
+    });
+    connect_producer(&mut regions, WEST);
+    regions.publish(WEST, &["b"]);
+    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + FAILOVER_GAP);
+    assert_eq!(positions(&regions, WEST)[1].ledger.tenure(), Tenure(48));
+}
+
+#[test]
 fn termination_and_truncation_follow() {
     let mut regions = retaining();
     regions.publish(EAST, &["a", "b"]);

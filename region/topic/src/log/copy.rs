@@ -87,7 +87,7 @@ impl PrimaryView {
             trimmed: self.state.trimmed.min(last),
             dropped: self.state.dropped.min(last),
             truncated: self.state.truncated.filter(|truncated| *truncated <= last),
-            horizon: self.state.horizon.filter(|horizon| *horizon <= last),
+            horizon: self.state.horizon.map(|horizon| horizon.min(last)),
             first_open: self.state.first_open.filter(|first| *first <= last),
             is_terminated: false,
         };
@@ -190,6 +190,7 @@ impl TopicLog {
         if self.undecided().is_some_and(|(first, _)| first <= view.decided()) {
             self.decide_up_to(view.decided());
         }
+        self.hold_for_first_compaction(now);
         self.hold_trim(now, TrimHolder::Mirror, view.state.dropped);
         let deleted = subscription::log_start::LogStart::of(&self.ledger).map(|start| start.after);
         self.ledger.end_retention(
@@ -197,6 +198,30 @@ impl TopicLog {
             deleted.unwrap_or(Position::EARLIEST).max(view.state.trimmed),
             &mut self.ledger_fx,
         );
+    }
+
+    /// Whether a primary has compacted entries that this log still has, and this log has never been compacted.
+    pub(crate) fn lacks_first_compaction(&self) -> bool {
+        let horizon = self.primary_view().and_then(|view| view.state.horizon);
+        let first = self.ledger.chain().first();
+        self.compacted.horizon().is_none() && self.ledger.chain().contains(first) && Some(first) <= horizon
+    }
+
+    /// The update that tells of a compaction may also allow the trim that has followed it.
+    pub(crate) fn hold_for_first_compaction(&mut self, now: Now) {
+        if self.lacks_first_compaction() {
+            self.hold_trim(now, TrimHolder::Compaction, Position::EARLIEST);
+        }
+    }
+
+    /// Called when the compacted log is deleted, so that a primary does not follow its predecessor's compaction again.
+    pub(crate) fn forget_inherited_horizon(&mut self, now: Now) {
+        let Some(copy) = self.copy.as_mut().filter(|copy| copy.role.is_primary) else { return };
+        let Some(view) = copy.primary.as_mut().filter(|view| view.state.horizon.is_some()) else { return };
+        view.state.horizon = None;
+        let record = view.to_record();
+        // After a failure, the next owner compacts the log once more.
+        let _ = self.write_owner_records(Requester::Log, now, vec![record]);
     }
 
     /// In the primary: what its standbys need to know now.
@@ -207,7 +232,7 @@ impl TopicLog {
             trimmed: self.ledger.store().trimmed_up_to(),
             dropped: chain.dropped_up_to(),
             truncated: self.last_truncated(),
-            horizon: self.compacted.horizon(),
+            horizon: self.compacted.horizon().or_else(|| self.primary_view()?.state.horizon),
             is_terminated: self.is_terminated_durably(),
         };
         PrimaryView { state, end: chain.last_confirmed(), end_offset: self.state.next_index }

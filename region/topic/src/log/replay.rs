@@ -107,7 +107,8 @@ impl TopicLog {
         let restored = self.ledger.store().record().restored();
         restored.iter().for_each(|restored| self.state.skip_restored(restored, self.ledger.chain()));
         let until = self.ledger.chain().last_confirmed();
-        let needs_origins = !self.settings.remote_regions.is_empty() && !self.ledger.store().was_stateless(); // I4
+        let is_replicated = !self.settings.remote_regions.is_empty() || self.copy.is_some();
+        let needs_origins = is_replicated && !self.ledger.store().was_stateless(); // I4
         let all = had_checkpoint || needs_origins || self.is_dedup_enabled();
         let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
         let next = match mode {

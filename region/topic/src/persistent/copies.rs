@@ -13,6 +13,7 @@ impl Topic {
     pub(super) fn open_copy(&mut self, env: &mut TopicEnv<'_>) {
         let log = &mut self.path.log;
         if log.is_copy_primary() {
+            log.hold_for_first_compaction(env.now);
             log.hold_trim(env.now, TrimHolder::Mirror, Position::LATEST);
         } else if let Some(view) = log.primary_view() {
             log.follow_primary_view(env.now, view);

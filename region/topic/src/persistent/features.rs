@@ -121,6 +121,9 @@ impl Topic {
         let op = match operation {
             Outstanding::Compact | Outstanding::CompactAgain => TopicOp::Compact,
             Outstanding::DeleteBefore(offset) => TopicOp::Kafka(Box::new(KafkaOp::DeleteBefore { offset })),
+            Outstanding::DeleteCompaction => {
+                return self.compaction.delete_compaction(AdminId(0), &mut self.path.log, env);
+            }
             Outstanding::Terminate => TopicOp::Terminate,
             Outstanding::RecordTruncation(floors) => {
                 self.path.log.update_record(env, |record| raise(record.truncated.get_or_insert_default(), &floors));

@@ -136,6 +136,7 @@ fn kept_values(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle
         (from.clone(), Obstacle::new(StateKind::CompactedValues, Severity::Loss, what, remedy).resolving_if(true))
     };
     let has_values = log.settings().policies.storage.compaction_threshold_bytes.is_none()
+        && log.copy_role().is_none()
         && mirrored_horizon(log).is_some_and(|last| log.compacted().entries_between(Position::EARLIEST, last) > 0);
     path.replication
         .links
@@ -213,7 +214,9 @@ fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacl
             Outstanding::DeleteBefore(_) => {
                 (StateKind::Deletions, "deleted records of it", "would deliver them again", "delete those records")
             }
-            Outstanding::RecordTruncation(_) | Outstanding::CompactAgain => return None,
+            Outstanding::RecordTruncation(_) | Outstanding::CompactAgain | Outstanding::DeleteCompaction => {
+                return None;
+            }
             Outstanding::Truncate(last, _) if needed_up_to(Some(last), path).is_zero() => return None,
             Outstanding::Truncate(..) => {
                 let remedy = match is_protected {
