@@ -3,15 +3,18 @@
 //! A deletion of records raises it, as an owner record of the cursor ledger. Retention then ends for the entries before it, while
 //! subscriptions and links keep what they have not acknowledged.
 //!
-//! The record has the offset and the position, then the recent deletions, which earlier versions ignore and drop.
+//! The record has the offset and the position, then the recent deletions, which earlier versions ignore and drop. Another record has the
+//! gaps that failovers have left in an exact copy (ADR 0065), each as its first offset and its end.
 
 use base::{LedgerId, Position};
-use bytes::{Buf, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 use managed::{ManagedLedger, RecordChange};
 use std::ops::Range;
 use storage_index::compacted::CompactedLog;
 
 const KEY: &[u8] = b"start";
+const GAPS_KEY: &[u8] = b"jumped";
+const GAPS_MAX: usize = 64;
 const DELETIONS_MAX: usize = 256;
 /// The size of the record without the deletions.
 const START_BYTES: usize = 24;
@@ -80,7 +83,38 @@ pub fn start_offset(ledger: &ManagedLedger, compacted: &CompactedLog, is_whole: 
     } else {
         managed::first_index(chain, ledger.store().record()).unwrap_or(0)
     };
-    retained.max(deleted_before(ledger))
+    before_gaps(retained, ledger).max(deleted_before(ledger))
+}
+
+/// The change that records the offsets which a failover has skipped, unless there are none.
+pub fn add_gap(ledger: &ManagedLedger, gap: Range<u64>) -> Option<RecordChange> {
+    if gap.is_empty() {
+        return None;
+    }
+    let mut value = Vec::new();
+    for gap in [gap].into_iter().chain(gaps(ledger)).take(GAPS_MAX) {
+        value.put_u64(gap.start);
+        value.put_u64(gap.end);
+    }
+    Some(RecordChange::Put { key: GAPS_KEY.into(), value: value.into() })
+}
+
+/// How many of these offsets failovers have skipped.
+pub fn skipped_within(offsets: &Range<u64>, ledger: &ManagedLedger) -> u64 {
+    gaps(ledger).map(|gap| gap.end.min(offsets.end).saturating_sub(gap.start.max(offsets.start))).sum()
+}
+
+/// Newest first.
+fn gaps(ledger: &ManagedLedger) -> impl Iterator<Item = Range<u64>> {
+    let mut rest = ledger.cursors().owner_record(GAPS_KEY).map(|value| &value[..]).unwrap_or_default();
+    std::iter::from_fn(move || Some(rest.try_get_u64().ok()?..rest.try_get_u64().ok()?))
+}
+
+/// A consumer in the gaps that directly precede the first record has missed nothing.
+fn before_gaps(first: u64, ledger: &ManagedLedger) -> u64 {
+    let is_at_end = |gap: &Range<u64>| ledger.chain().next_index().is_none_or(|next| next <= gap.end);
+    let precedes = |gap: &Range<u64>, first| gap.end == first || (first == u64::MAX && is_at_end(gap));
+    gaps(ledger).fold(first, |first, gap| if precedes(&gap, first) { gap.start } else { first })
 }
 
 #[cfg(test)]

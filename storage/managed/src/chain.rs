@@ -258,7 +258,7 @@ impl Chain {
 
     // ---- whole chain ----
 
-    pub(crate) fn next_index(&self) -> Option<u64> {
+    pub fn next_index(&self) -> Option<u64> {
         Some(self.next_index).filter(|index| *index > 0)
     }
 

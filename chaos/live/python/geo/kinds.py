@@ -79,14 +79,16 @@ class RecreatedKafkaTopic:
         clients.create("events", 3 - turn % 2)
         clients.send("events", [record | {"partition": 0} for record in values(10, 100 * turn)])
         with clients.consumer("app") as consumer:
-            consumer.commit(offsets=[TopicPartition("events", 0, 5)], asynchronous=False)
+            first = consumer.get_watermark_offsets(TopicPartition("events", 0))[1] - 10
+            consumer.commit(offsets=[TopicPartition("events", 0, first + 5)], asynchronous=False)
+            self.committed = first + 5
 
     def before_failover(self, standby, _turn, _is_primary_running):
         """Kafka's offsets are no part of the drain status outside a switchover."""
         path = f"/admin/v2/kafka/{NAMESPACE}/groups/app"
         until(
             "the standby has the offsets",
-            lambda: [one["offset"] for one in standby.ask("GET", path)[1].get("partitions", [])] == [5],
+            lambda: [one["offset"] for one in standby.ask("GET", path)[1].get("partitions", [])] == [self.committed],
         )
 
     def verify(self, site, turn):

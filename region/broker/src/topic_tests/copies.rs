@@ -174,6 +174,29 @@ fn a_failover_reuses_no_id_and_no_offset_of_the_lost_entries() {
     assert!(own > log(&regions, EAST).chain().last_confirmed() && own.ledger.tenure() == Tenure(48));
     assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + FAILOVER_GAP, "log::copy I3");
     assert_eq!(read(&mut regions, WEST, 5), ["a", "b"]);
+
+    regions.brokers[WEST].replies();
+    let replies = regions.brokers[WEST].topic_op(TopicOp::Drain);
+    let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };
+    assert_eq!(drain.behind[&region(EAST)].0, 2, "the lag leaves the gap out");
+}
+
+#[test]
+fn the_offset_of_a_consumer_that_had_read_a_trimmed_log_stays_valid_after_a_failover() {
+    let mut regions = copied(|_| ());
+    regions.publish(EAST, &["a", "b"]);
+    for _ in 0..2 {
+        regions.brokers.iter_mut().for_each(|broker| broker.advance(std::time::Duration::from_secs(3_600)));
+        run(&mut regions, 3);
+    }
+    assert_eq!(positions(&regions, WEST), []);
+    fail_over(&mut regions);
+    regions.publish(WEST, &["c"]);
+
+    let from = base::RegionId(1);
+    regions.brokers[WEST].replies();
+    let replies = regions.brokers[WEST].topic_op(TopicOp::TranslateOffset(from, 0));
+    assert!(matches!(replies[..], [AdminReply::Translated { offset: 2, .. }]), "the log starts at 2: {replies:?}");
 }
 
 #[test]

@@ -259,20 +259,11 @@ impl TopicLog {
         if before.as_ref().is_none_or(|start| (start.tenure, start.primary) != (role.tenure, role.primary)) {
             let copies = env.core.log_copies(self.name.namespace()).unwrap_or_default();
             let skipped = before.as_ref().map_or(copies.closed_gaps, |start| start.gaps);
-            end += copies.gaps.saturating_sub(skipped); // I3
-            let mut inherited = before.map(|start| start.inherited).unwrap_or_default();
-            if self.recovered_failover() < copies.failover {
-                inherited.extend(self.own_view().state.first_open.map(|first| (copies.failover, first.previous())));
-                inherited.drain(..inherited.len().saturating_sub(INHERITED_MAX));
-            }
-            let start = TenureStart {
-                tenure: role.tenure,
-                primary: role.primary,
-                gaps: copies.gaps,
-                ends: self.earlier_ends(role),
-                inherited,
-            };
-            let changes = vec![put(TENURE_KEY, &start), origin_offset::store_end(end)];
+            let gap = end..end + copies.gaps.saturating_sub(skipped); // I3
+            end = gap.end;
+            let start = self.next_tenure(role, before, copies);
+            let mut changes = vec![put(TENURE_KEY, &start), origin_offset::store_end(end)];
+            changes.extend(subscription::log_start::add_gap(&self.ledger, gap));
             if self.write_owner_records(Requester::Log, env.now, changes).is_err() {
                 return false;
             }
@@ -281,6 +272,16 @@ impl TopicLog {
             self.skip_to_offset(end);
         }
         true
+    }
+
+    fn next_tenure(&self, role: CopyRole, before: Option<TenureStart>, copies: tenancy::LogCopies) -> TenureStart {
+        let mut inherited = before.map(|start| start.inherited).unwrap_or_default();
+        if self.recovered_failover() < copies.failover {
+            inherited.extend(self.own_view().state.first_open.map(|first| (copies.failover, first.previous())));
+            inherited.drain(..inherited.len().saturating_sub(INHERITED_MAX));
+        }
+        let ends = self.earlier_ends(role);
+        TenureStart { tenure: role.tenure, primary: role.primary, gaps: copies.gaps, ends, inherited }
     }
 
     /// After a cut: removes what the log's records say about the entries that it lacks.

@@ -93,7 +93,8 @@ impl Topic {
             // Coordinators and transactions go on without producers, until this node has seen the switchover begin.
             let is_hosting = self.coordinator.is_hosted() || log.name().is_group_coordinator();
             let is_running = log.may_change(env.core) && (is_hosting || log.txns().open().len() > 0);
-            status.untold += u64::from(is_running || self.coordinator.is_writing() || self.groups.is_writing());
+            status.producers += u64::from(is_running);
+            status.untold += u64::from(self.coordinator.is_writing() || self.groups.is_writing());
         }
         reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }

@@ -34,14 +34,14 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     };
     let Some(sender) = &link.sender else {
         // Unless the link is suspended, its cursor is being created and everything is still to be sent.
-        let messages = if log.chain().entries() > 0 { log.state().next_index } else { 0 };
+        let messages = if log.chain().entries() > 0 { without_gaps(log.state().next_index, log) } else { 0 };
         let lag = Lag { messages, bytes: log.chain().bytes(), age_ms: 0 };
         return if link.is_suspended { status } else { TopicLink { lag, ..status } };
     };
     let mut behind = lag_with_age(sender, now, log);
     let done = sender.resume().mark_delete;
     // The sender does not see what an open transaction holds back, but the region lacks that too.
-    if let Some(txns) = log.txns().as_used().filter(|txns| txns.oldest_entry().is_some()) {
+    if let Some(txns) = log.txns().as_used().filter(|txns| txns.oldest_entry().is_some() && log.copy_role().is_none()) {
         behind.messages = log.state().next_index.saturating_sub(sender.resume().messages_done);
         let age_ms = txns.oldest().map_or(0, |(_, since_ms)| now.wall_ms.saturating_sub(since_ms));
         behind.oldest_ms = behind.oldest_ms.max(age_ms);
@@ -59,12 +59,19 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
 /// as the end of its ledger.
 fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
     let mut lag = sender.lag(now);
+    lag.messages = without_gaps(lag.messages, log);
     if lag.messages > 0 && sender.waiting_since_ms().is_none() {
         let chain = log.chain();
         let ledger = chain.ledgers_from(chain.next(sender.resume().mark_delete).ledger).next();
         lag.oldest_ms = ledger.and_then(|ledger| ledger.closed_ms).map_or(0, |ms| now.wall_ms.saturating_sub(ms));
     }
     lag
+}
+
+/// The messages among the log's last offsets.
+fn without_gaps(offsets: u64, log: &TopicLog) -> u64 {
+    let end = log.state().next_index;
+    offsets - subscription::log_start::skipped_within(&(end.saturating_sub(offsets)..end), log.ledger())
 }
 
 /// A link's state in the format of Pulsar's replicator stats.
