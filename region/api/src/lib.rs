@@ -44,6 +44,7 @@ pub mod top;
 pub mod topic_configs;
 pub mod topic_id;
 pub mod txn;
+mod txn_common;
 pub mod txn_log;
 pub mod usage;
 

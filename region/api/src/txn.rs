@@ -8,8 +8,7 @@ use base::{NamespaceName, Position, SubscriptionName, TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Coordinators in every region.
-pub const COORDINATORS: usize = 4;
+pub use crate::txn_common::{Access, COORDINATORS, Outcome};
 
 /// The partitioned topic whose partitions are the coordinators. Clients look it up to find them.
 pub const COORDINATOR_TOPIC: &str = "persistent://pulsar/system/transaction_coordinator_assign";
@@ -40,21 +39,6 @@ pub const NEEDS_UPGRADE: &str =
 /// Why a coordinator's topic takes no producer, consumer or change.
 pub fn reserved_for_coordinator(topic: &TopicName) -> String {
     format!("{topic} is the log of a transaction coordinator, which alone uses it; see `meridian admin transactions`")
-}
-
-/// How a transaction ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome {
-    Commit,
-    Abort,
-}
-
-/// What a transaction does on a topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Access {
-    Publish,
-    /// On any of its subscriptions.
-    Acknowledge,
 }
 
 /// A client's request to a coordinator.

@@ -1,6 +1,6 @@
 //! Messages about the *transaction log*: the coordinator of a namespace whose standbys are exact copies (ADR 0065).
 
-use crate::txn::{Access, COORDINATORS, Outcome};
+use crate::txn_common::{Access, COORDINATORS, Outcome};
 use base::{NamespaceName, Position, RegionId, SubscriptionName, Tenure, TopicName, TxnId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;

@@ -24,7 +24,7 @@ impl CopyOffer {
         writer.put_position(self.values_end);
         let count = u8::try_from(self.inherited.len()).unwrap_or(u8::MAX);
         writer.put_u8(count);
-        for (failover, after) in &self.inherited[..count.into()] {
+        for (failover, after) in self.inherited.iter().take(count.into()) {
             writer.put_u16(failover.0);
             writer.put_position(*after);
         }

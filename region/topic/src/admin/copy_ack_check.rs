@@ -35,7 +35,7 @@ pub(super) fn respond(request: &AckCheckRequest, path: &DataPath) -> Result<AckC
             let from = request.page.unwrap_or(Position::EARLIEST);
             let end = cursor.page_end(from, CLAIM_RANGES);
             let claim = Claim { mark_delete: cursor.mark_delete(), ranges: cursor.acked_within(from..end).collect() };
-            response.claims.push(HexBytes(serde_json::to_vec(&claim)?.into()));
+            response.claims.push(HexBytes(serde_json::to_vec(&claim)?));
             let is_streaming =
                 |link: &OutLink| link.sender.as_ref().is_some_and(|sender| sender.streaming_link().is_some());
             let links = path.replication.links.out.iter().filter(|(_, link)| is_streaming(link));

@@ -75,7 +75,7 @@ impl Fixture {
     }
 
     fn add(&mut self, txn: TxnId, names: &[&str]) -> Vec<String> {
-        let members = names.iter().map(|name| Member { topic: topic(name), subscription: None }).collect();
+        let members: Vec<_> = names.iter().map(|name| Member { topic: topic(name), subscription: None }).collect();
         self.coordinator.add(&call("app"), txn, &members, &|_| None, self.now);
         self.effects()
     }

@@ -208,7 +208,7 @@ impl Model {
             match notice {
                 Notice::Acked { request_id, .. } => self.acks.get_mut(&request_id).unwrap().2 = true,
                 Notice::Ended { txn, .. } => assert!(rig.own.describe(txn).is_none()),
-                Notice::Registered { .. } | Notice::Describable(_) => (),
+                Notice::Registered { .. } | Notice::Describable(_) | Notice::Prepared { .. } => (),
             }
         }
         for (txn, position, _) in self.acks.values().filter(|ack| ack.2 && !self.decided.contains_key(&ack.0)) {
