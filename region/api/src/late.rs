@@ -14,11 +14,12 @@ pub enum HoldReason {
     Unconfirmed,
     Policy,
     Terminated,
+    Untracked,
 }
 
 impl HoldReason {
     /// In the order of their stored numbers, from 1.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Input,
         Self::Superseded,
         Self::Repeated,
@@ -26,6 +27,7 @@ impl HoldReason {
         Self::Unconfirmed,
         Self::Policy,
         Self::Terminated,
+        Self::Untracked,
     ];
 
     pub fn name(self) -> &'static str {
@@ -37,6 +39,7 @@ impl HoldReason {
             Self::Unconfirmed => "unconfirmed",
             Self::Policy => "policy",
             Self::Terminated => "terminated",
+            Self::Untracked => "untracked",
         }
     }
 
@@ -49,6 +52,9 @@ impl HoldReason {
             Self::Unconfirmed => "the failover lost nothing that was confirmed, so its producer got no receipt",
             Self::Policy => "the namespace holds all late messages",
             Self::Terminated => "the topic is terminated",
+            Self::Untracked => {
+                "the topic cannot record more late messages of this failover, so it may publish one twice"
+            }
         }
     }
 }

@@ -6,8 +6,8 @@ use base::Position;
 use serde::{Deserialize, Serialize};
 use wire::stored::LateOrigin;
 
-/// Beyond this number the lowest range is forgotten. A region that still has its messages would publish them again.
-const RANGES_MAX: usize = if cfg!(test) { 3 } else { 1_024 };
+/// Beyond this number the lowest range is forgotten, which [`LateRanges::has_room`] allows only for an earlier tenure.
+const RANGES_MAX: usize = if cfg!(test) { 3 } else { 32_768 };
 
 /// Disjoint and ascending. Each has the positions after its first, up to its second.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +23,13 @@ impl LateRanges {
     pub(crate) fn contains(&self, original: Position) -> bool {
         let index = self.0.partition_point(|(_, last)| *last < original);
         self.0.get(index).is_some_and(|(after, _)| *after < original)
+    }
+
+    /// Whether this entry and `pending` others can be added without forgetting one of its own tenure.
+    pub(crate) fn has_room(&self, original: Position, pending: usize) -> bool {
+        let excess = (self.0.len() + pending + 1).saturating_sub(RANGES_MAX);
+        let last_forgotten = excess.checked_sub(1).and_then(|index| self.0.get(index));
+        last_forgotten.is_none_or(|(_, last)| last.ledger.tenure() < original.ledger.tenure())
     }
 
     pub(super) fn insert(&mut self, LateOrigin { previous, position }: LateOrigin) {
@@ -65,6 +72,7 @@ mod tests {
         let contained: Vec<i64> = (0..10).filter(|entry| ranges.contains(at(*entry))).collect();
         assert_eq!(contained, [3, 4, 5, 8]);
 
+        assert!(ranges.has_room(at(10), 0) && !ranges.has_room(at(10), 1));
         for entry in [10, 12] {
             ranges.insert(LateOrigin { previous: at(entry - 1), position: at(entry) });
         }

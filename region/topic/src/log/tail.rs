@@ -5,7 +5,8 @@
 //! | Bytes | Content |
 //! |---|---|
 //! | 16, 16 | the position before the original one, and the original one |
-//! | 1 | flags: 1 of a transaction, 2 a chunk, 4 judged by a primary |
+//! | 16 | the original position of its message's last chunk |
+//! | 1 | flags: 1 of a transaction, 2 judged by a primary |
 //! | 1 | 0, or the number of the reason to hold it |
 //! | the rest | the original's head |
 
@@ -23,15 +24,15 @@ use wire::stored::{LateOrigin, StoredHead};
 pub(super) const LATE_TXN_PREFIX: &[u8] = b"q";
 
 const IN_TXN: u8 = 1;
-const IS_CHUNK: u8 = 2;
-const IS_JUDGED: u8 = 4;
+const IS_JUDGED: u8 = 2;
 
 /// An entry that is set aside.
 #[derive(Clone, Debug)]
 pub(crate) struct TailEntry {
     pub origin: LateOrigin,
+    /// The original position of the entry that completes its message; [`Position::LATEST`] if the tail lacks that.
+    pub message_end: Position,
     pub is_in_txn: bool,
-    pub is_chunk: bool,
     /// A primary has found that it lacks the entry, and that the entry must be held.
     pub is_judged: bool,
     pub hold: Option<HoldReason>,
@@ -42,7 +43,9 @@ impl TailEntry {
     pub(crate) fn encode(&self) -> EntryData {
         let mut head = Vec::new();
         self.origin.write(&mut head);
-        let flags = [(self.is_in_txn, IN_TXN), (self.is_chunk, IS_CHUNK), (self.is_judged, IS_JUDGED)];
+        head.put_u64(self.message_end.ledger.0);
+        head.put_i64(self.message_end.entry.0);
+        let flags = [(self.is_in_txn, IN_TXN), (self.is_judged, IS_JUDGED)];
         head.put_u8(flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum());
         let number = HoldReason::ALL.into_iter().zip(1..).find(|(reason, _)| Some(*reason) == self.hold);
         head.put_u8(number.map_or(0, |(_, number)| number));
@@ -52,6 +55,7 @@ impl TailEntry {
 
     pub(crate) fn decode(mut head: Bytes, body: Bytes) -> Option<Self> {
         let origin = LateOrigin::read(&mut head)?;
+        let message_end = Position::new(LedgerId(head.try_get_u64().ok()?), head.try_get_i64().ok()?);
         let flags = head.try_get_u8().ok()?;
         let hold = match head.try_get_u8().ok()?.checked_sub(1) {
             Some(index) => Some(*HoldReason::ALL.get(usize::from(index))?),
@@ -60,7 +64,7 @@ impl TailEntry {
         Some(Self {
             origin,
             is_in_txn: flags & IN_TXN != 0,
-            is_chunk: flags & IS_CHUNK != 0,
+            message_end,
             is_judged: flags & IS_JUDGED != 0,
             hold,
             data: EntryData::new(head, body),
@@ -160,7 +164,12 @@ impl TopicLog {
     pub(crate) fn unfinished_cut(&self) -> Option<Position> {
         let cut = self.tail_state().cut.filter(|_| self.is_copy_standby())?;
         let end = self.chain().last_stored().max(self.chain().dropped_up_to());
-        (end > cut.last && end.ledger.tenure() < cut.tenure).then_some(cut.last)
+        let is_left = |last: Position| last > cut.last && last.ledger.tenure() < cut.tenure;
+        // A compaction may have ended after the cut was decided.
+        if self.compacted.horizon().is_some_and(is_left) && end > Position::EARLIEST {
+            return Some(Position::EARLIEST);
+        }
+        is_left(end).then_some(cut.last)
     }
 
     /// Makes the log cut itself when it is closed.

@@ -23,6 +23,7 @@ use base::{EntryData, Mono, Position, RegionName};
 use link::ReadFailed;
 use link::copy::ends::has_same_writer;
 use managed::Entry;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::stored::StoredHead;
 
@@ -60,6 +61,8 @@ struct Running {
     unwatched_end: u64,
     /// For the entries that are judged.
     holds: Vec<Option<HoldReason>>,
+    /// The original positions of those that are appended. A set has an entry twice if two failovers have found it.
+    appended: BTreeSet<Position>,
     reading: Option<Ticket>,
     paused_until: Option<Mono>,
 }
@@ -95,6 +98,7 @@ impl Publisher {
             stage: Stage::Watching(0),
             unwatched_end: path.publishing.queue.next_index,
             holds: Vec::new(),
+            appended: BTreeSet::new(),
             reading: None,
             paused_until: None,
         }));
@@ -154,7 +158,7 @@ impl Running {
 
             let log = &mut path.log;
             match self.stage {
-                Stage::Watching(count) => self.watch(count, log, &mut cost),
+                Stage::Watching(count) => self.watch(count, &mut cost),
                 Stage::Reading(after) if self.conflicts.needs_more() && after < log.chain().last_confirmed() => {
                     match read_from(after.next(), log, env.now) {
                         Ok(result) => self.handle_read(result, log, env),
@@ -200,11 +204,9 @@ impl Running {
         }
     }
 
-    fn watch(&mut self, count: usize, log: &TopicLog, cost: &mut usize) {
+    fn watch(&mut self, count: usize, cost: &mut usize) {
         if let Some(entry) = self.request.entries.get(count) {
-            if !log.state().late.contains(entry.origin.position) {
-                self.conflicts.watch(entry, cost);
-            }
+            self.conflicts.watch(entry, cost);
             self.stage = Stage::Watching(count + 1);
             return;
         }
@@ -227,16 +229,17 @@ impl Running {
 
     /// Returns the reason why the sender must keep the entry, if any.
     fn publish_next(
-        &self,
+        &mut self,
         path: &mut DataPath,
         cost: &mut usize,
         env: &mut TopicEnv<'_>,
     ) -> Result<Option<HoldReason>, String> {
         let entry = &self.request.entries[self.holds.len()];
         let log = &mut path.log;
-        if log.state().late.contains(entry.origin.position) {
+        let superseded = self.conflicts.superseded(entry, cost);
+        if log.state().late.contains(entry.origin.position) || self.appended.contains(&entry.origin.position) {
             // The other messages of a batch stay held when only some were published.
-            return Ok(entry.hold.filter(|reason| *reason == HoldReason::Superseded)); // I1
+            return Ok(superseded.contains(&Some(true)).then_some(HoldReason::Superseded)); // I1
         }
         if is_shown_in_place(entry, log) {
             return Ok(None); // I1
@@ -247,10 +250,11 @@ impl Running {
 
         // Compaction may have removed the tombstone of a key. Only an operator can accept that risk.
         let is_uncertain = !self.request.is_forced && log.chain().dropped_up_to() > entry.origin.position;
-        let superseded = self.conflicts.superseded(entry, cost);
-        let is_current = |message: &Option<bool>| message.is_none_or(|is_superseded| !is_superseded && !is_uncertain);
+        if is_uncertain && superseded.iter().any(Option::is_some) {
+            return Ok(Some(HoldReason::Superseded));
+        }
         let current: Vec<u32> =
-            superseded.iter().zip(0..).filter(|(message, _)| is_current(message)).map(|(_, index)| index).collect();
+            superseded.iter().zip(0..).filter(|(message, _)| **message != Some(true)).map(|(_, index)| index).collect();
         let is_whole = current.len() == superseded.len();
         let data = match &current[..] {
             _ if is_whole => Some(entry.data.clone()),
@@ -260,6 +264,7 @@ impl Running {
         if let Some(data) = data {
             let marked = mark(entry, data, cost, env);
             path.publishing.append_late(marked, entry.origin, log, env)?;
+            self.appended.insert(entry.origin.position);
         }
         Ok((!is_whole).then_some(HoldReason::Superseded))
     }
@@ -278,6 +283,7 @@ impl Running {
             (copies.is_lossless_since(original.ledger.tenure()), HoldReason::Unconfirmed),
             (copies.holds_late_messages, HoldReason::Policy),
             (is_unknown || self.conflicts.is_repeated(entry), HoldReason::Repeated),
+            (!log.state().late.has_room(original, APPENDING_MAX), HoldReason::Untracked),
         ];
         entry.hold.or_else(|| reasons.into_iter().find(|(applies, _)| *applies).map(|(_, reason)| reason))
     }
@@ -289,8 +295,7 @@ fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
     if entry.is_in_txn {
         return log.chain().contains(position) && !log.is_aborted(position);
     }
-    // The last chunks of a divided message are not there, and the first ones cannot tell that.
-    !entry.is_chunk && log.tenure_ends().into_iter().any(|end| has_same_writer(end, position) && position <= end)
+    log.tenure_ends().into_iter().any(|end| has_same_writer(end, entry.message_end) && entry.message_end <= end)
 }
 
 /// With the mark of a late message, unless it has that or cannot get it.

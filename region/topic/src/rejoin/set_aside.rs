@@ -19,7 +19,7 @@ use entry::EntryView;
 use link::ReadFailed;
 use link::copy::ends::has_same_writer;
 use managed::{Entry, SetName};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::region::CopyOffer;
 use wire::stored::{LateOrigin, StoredHead};
@@ -88,11 +88,13 @@ pub(super) struct SetAside {
     read: Position,
     /// The last one that any region may have as a late message.
     previous: Position,
-    /// The chunked messages whose first chunk was read, until their last one.
+    /// The chunked messages whose first chunk was read.
     begun: BTreeSet<Bytes>,
     /// Those that have chunks on both sides of the cut.
     divided: BTreeSet<Bytes>,
-    has_searched_chunks: bool,
+    /// The last chunk of each message. A tail with chunks is scanned twice, so that the earlier ones can name it.
+    last_chunks: BTreeMap<Bytes, Position>,
+    is_second_scan: bool,
     writer: SetWriter,
 }
 
@@ -107,7 +109,8 @@ impl SetAside {
             previous: read,
             begun: BTreeSet::new(),
             divided: BTreeSet::new(),
-            has_searched_chunks: false,
+            last_chunks: BTreeMap::new(),
+            is_second_scan: false,
             writer: SetWriter::new(SetName::Tail),
         }
     }
@@ -179,7 +182,8 @@ impl SetAside {
         for entry in entries.into_iter().filter(|entry| !entry.data.head.is_empty()) {
             let position = entry.position;
             let is_after_cut = self.plan.cut.is_some_and(|cut| position > cut);
-            if is_after_cut && (log.is_aborted(position) || log.delays().is_cancelled(position)) {
+            // An aborted entry stays outside the ranges, because another region may have it as a committed one.
+            if is_after_cut && log.delays().is_cancelled(position) {
                 continue;
             }
             if let Some(late) = self.select(entry, is_after_cut, log) {
@@ -204,38 +208,42 @@ impl SetAside {
             None => return None,
         };
 
-        if let Some(chunk) = chunk.as_ref().filter(|_| txn.is_none()) {
+        // A range must not reach into an earlier tenure, whose later entries may be another region's tail.
+        let previous = if has_same_writer(self.previous, position) { self.previous } else { position.previous() };
+        let earlier = StoredHead::late_origin_of(&data.head);
+        let origin = earlier.unwrap_or(LateOrigin { previous, position });
+
+        let mut message_end = origin.position;
+        if let Some(chunk) = chunk.filter(|_| txn.is_none()) {
             if chunk.id == 0 {
                 self.begun.insert(chunk.uuid.clone());
             } else if !self.begun.contains(&chunk.uuid) {
                 self.divided.insert(chunk.uuid.clone());
-                hold = Some(HoldReason::Incomplete);
             }
             if chunk.id + 1 == chunk.count {
-                self.begun.remove(&chunk.uuid);
+                self.last_chunks.insert(chunk.uuid.clone(), origin.position);
             }
+            let last = self.last_chunks.get(&chunk.uuid).copied();
+            message_end = last.unwrap_or(Position::LATEST);
+            hold = (last.is_none() || !self.begun.contains(&chunk.uuid)).then_some(HoldReason::Incomplete);
         }
-
-        // A range must not reach into an earlier tenure, whose later entries may be another region's tail.
-        let previous = if has_same_writer(self.previous, position) { self.previous } else { position.previous() };
-        let origin = StoredHead::late_origin_of(&data.head).unwrap_or(LateOrigin { previous, position });
-        Some(TailEntry { origin, is_in_txn: txn.is_some(), is_chunk: chunk.is_some(), is_judged: false, hold, data })
+        Some(TailEntry { origin, message_end, is_in_txn: txn.is_some(), is_judged: false, hold, data })
     }
 
-    /// Begins again further back if a message lacks its first chunks.
+    /// Begins again if there were chunks, and further back if a message lacks its first ones.
     fn end_scan(&mut self, log: &mut TopicLog, now: Now) {
-        let cut = self.plan.cut.filter(|_| !self.divided.is_empty() && !self.has_searched_chunks);
-        let Some(cut) = cut else {
+        let has_chunks = !self.begun.is_empty() || !self.divided.is_empty();
+        let Some(cut) = self.plan.cut.filter(|_| has_chunks && !self.is_second_scan) else {
             self.stage = Stage::Closing;
             return;
         };
         let chain = log.chain();
         let skipped = (chain.entries() - chain.entries_after(cut)).saturating_sub(CHUNK_SEARCH_ENTRIES);
-        let first = chain.position_at(chain.first(), skipped).map_or(cut, Position::previous);
-        self.read = first.min(self.plan.window.unwrap_or(cut));
+        let first = chain.position_at(chain.first(), skipped).filter(|_| !self.divided.is_empty());
+        self.read = first.map_or(cut, Position::previous).min(cut).min(self.plan.window.unwrap_or(cut));
         self.previous = self.read;
         self.begun.clear();
-        self.has_searched_chunks = true;
+        self.is_second_scan = true;
         self.writer.discard(log, now);
     }
 

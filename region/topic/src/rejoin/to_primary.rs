@@ -10,6 +10,8 @@ use wire::region::RegionFrame;
 
 const RESEND_MIN: Duration = Duration::from_millis(500);
 const RESEND_MAX: Duration = Duration::from_secs(8);
+/// A large request may still be on its way, so its pause is longer by the time that it takes at this rate.
+const BYTES_PER_MS: u64 = 100;
 
 #[derive(Debug)]
 pub(super) struct RepeatedRequest {
@@ -36,8 +38,10 @@ impl RepeatedRequest {
             return;
         };
         if self.sent.is_none_or(|(used, resend_at)| used != link || resend_at <= now) {
-            self.sent = Some((link, now + now.since(self.since).clamp(RESEND_MIN, RESEND_MAX)));
-            send(env.out, to, RegionFrame::AckSync { link, payload: payload() });
+            let payload = payload();
+            let transfer = Duration::from_millis(payload.len() as u64 / BYTES_PER_MS);
+            self.sent = Some((link, now + now.since(self.since).clamp(RESEND_MIN, RESEND_MAX) + transfer));
+            send(env.out, to, RegionFrame::AckSync { link, payload });
         }
     }
 }

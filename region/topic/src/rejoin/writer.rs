@@ -4,9 +4,10 @@ use crate::log::TopicLog;
 use crate::log::requests::{Requester, Ticket};
 use base::{EntryData, LedgerId, Now};
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, SetName};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 const IN_FLIGHT_MAX: usize = 64;
+const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Draft {
@@ -22,13 +23,14 @@ pub(super) struct SetWriter {
     set: SetName,
     draft: Draft,
     queued: VecDeque<EntryData>,
-    pending: BTreeSet<Ticket>,
+    /// With the size of each append.
+    pending: BTreeMap<Ticket, usize>,
     error: Option<String>,
 }
 
 impl SetWriter {
     pub(super) fn new(set: SetName) -> Self {
-        Self { set, draft: Draft::Absent, queued: VecDeque::new(), pending: BTreeSet::new(), error: None }
+        Self { set, draft: Draft::Absent, queued: VecDeque::new(), pending: BTreeMap::new(), error: None }
     }
 
     pub(super) fn push(&mut self, entry: EntryData) {
@@ -41,7 +43,7 @@ impl SetWriter {
     }
 
     pub(super) fn awaits(&self, ticket: Ticket) -> bool {
-        self.pending.contains(&ticket)
+        self.pending.contains_key(&ticket)
     }
 
     pub(super) fn complete(&mut self, ticket: Ticket, result: Result<AttachmentResponse, AttachmentError>) {
@@ -69,6 +71,7 @@ impl SetWriter {
             }
             Draft::Open(ledger) => {
                 while self.pending.len() < IN_FLIGHT_MAX
+                    && self.pending.values().sum::<usize>() < IN_FLIGHT_BYTES_MAX
                     && let Some(data) = self.queued.pop_front()
                 {
                     self.request(AttachmentRequest::Append { ledger, data }, log, now);
@@ -103,6 +106,7 @@ impl SetWriter {
     }
 
     fn request(&mut self, request: AttachmentRequest, log: &mut TopicLog, now: Now) {
-        self.pending.insert(Ticket::Context(log.request_attachment(Requester::Rejoin, now, request)));
+        let bytes = if let AttachmentRequest::Append { data, .. } = &request { data.len() } else { 0 };
+        self.pending.insert(Ticket::Context(log.request_attachment(Requester::Rejoin, now, request)), bytes);
     }
 }

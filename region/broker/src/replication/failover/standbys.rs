@@ -169,7 +169,10 @@ impl Standbys {
 
             for region in standbys {
                 // Renewals are a tick apart, so that much silence is normal.
-                let silence = claim.auto.settings.max_loss().and_then(|loss| {
+                // Without any loss, deliveries wait for a silent standby even if no receipt does.
+                let settings = &claim.auto.settings;
+                let silence_max = if settings.is_lossless() { Some(claim.timeout()) } else { settings.max_loss() };
+                let silence = silence_max.and_then(|loss| {
                     silence_of(region, claim, holder, reviewed_since).filter(|silence| *silence > loss + tick)
                 });
                 // Only a standby that is eligible and responds can wait for its turn.

@@ -141,6 +141,31 @@ fn a_log_that_is_compacted_beyond_its_cut_gets_the_values_that_only_the_primarys
 }
 
 #[test]
+fn a_chunked_message_is_published_with_its_chunks_from_before_the_cut_and_held_without_its_last_one() {
+    let mut regions = retaining();
+    let send_chunk = |regions: &mut Regions, message: u64, id: i32| {
+        let metadata = MessageMetadata {
+            uuid: Some(message.to_string()),
+            chunk_id: Some(id),
+            num_chunks_from_msg: Some(2),
+            total_chunk_msg_size: Some(6),
+            ..Default::default()
+        };
+        regions.brokers[EAST].send(1, message, metadata, format!("{message}-{id}").as_bytes());
+        regions.settle();
+    };
+    send_chunk(&mut regions, 0, 0);
+    regions.drops = |_| true;
+    for (message, id) in [(0, 1), (1, 0), (1, 1), (2, 0)] {
+        send_chunk(&mut regions, message, id);
+    }
+    fail_over(&mut regions);
+    reconnect(&mut regions);
+    assert_eq!(read(&mut regions, WEST, 5), ["0-0", "0-0", "0-1", "1-0", "1-1"]);
+    assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Incomplete, 1)]);
+}
+
+#[test]
 fn a_message_that_its_producer_has_sent_again_is_held() {
     let mut regions = copied(|policies| {
         policies.retention = Some(Retention::new(-1, -1));
