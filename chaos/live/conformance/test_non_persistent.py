@@ -265,8 +265,12 @@ def test_clients_of_an_unloaded_topic_come_back_and_an_idle_one_is_forgotten(cli
 
 
 def has_clients(broker, topic):
+    """Whether the topic has a producer, and a consumer with permits. Without permits, it would miss a message."""
     status, stats = broker.ask("GET", f"/admin/v2/{topic.replace('://', '/')}/stats")
-    return status == 200 and bool(stats["publishers"]) and bool(stats["subscriptions"])
+    if status != 200 or not stats["publishers"]:
+        return False
+    consumers = [consumer for subscription in stats["subscriptions"].values() for consumer in subscription["consumers"]]
+    return any(consumer["availablePermits"] > 0 for consumer in consumers)
 
 
 def test_a_partitioned_topic_grows_and_goes(broker, namespace, fleeting):
