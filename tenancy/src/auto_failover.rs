@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// Below the minimum, a few round trips between continents would cause a failover.
 const TIMEOUT_MS: RangeInclusive<u64> = 2_000..=600_000;
-const MAX_LOSS_S: RangeInclusive<u32> = 1..=86_400;
+const MAX_LOSS_S_MAX: u32 = 86_400;
 const VOTERS: RangeInclusive<usize> = 3..=15;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -91,12 +91,12 @@ pub enum AutoFailoverError {
         TIMEOUT_MS.end() / 1_000
     )]
     Timeout,
-    #[error(
-        "the largest loss must be from {} to {} seconds. For none, use `meridian admin namespaces set-geo-durability --mode sync --regions 1`",
-        MAX_LOSS_S.start(),
-        MAX_LOSS_S.end()
-    )]
+    #[error("the largest loss must be from 0 to {MAX_LOSS_S_MAX} seconds")]
     MaxLoss,
+    #[error(
+        "an automatic failover without any loss needs standbys that are exact copies: run `meridian geo protect` with --convert"
+    )]
+    NoCopies,
     #[error(
         "an automatic failover needs {least} to {most} voters, and has {0}: two regions cannot tell which of them has failed. Start \
          `meridian witness` in a third place, and run `meridian geo add-witness`",
@@ -120,7 +120,7 @@ impl FailoverSettings {
     pub fn check(&self) -> Result<(), AutoFailoverError> {
         match self.voters.len() {
             _ if !TIMEOUT_MS.contains(&self.timeout_ms) => Err(AutoFailoverError::Timeout),
-            _ if self.max_loss_s.is_some_and(|seconds| seconds > *MAX_LOSS_S.end()) => Err(AutoFailoverError::MaxLoss),
+            _ if self.max_loss_s.is_some_and(|seconds| seconds > MAX_LOSS_S_MAX) => Err(AutoFailoverError::MaxLoss),
             voters if !VOTERS.contains(&voters) => Err(AutoFailoverError::Voters(voters)),
             _ => Ok(()),
         }
@@ -221,6 +221,12 @@ impl AutoFailover {
         next.standbys.extend(lost.map(|lost| (lost.clone(), Standby::Barred { reason })));
         next.standbys.retain(|region, standby| region != to && standby.is_barred());
         next
+    }
+
+    /// After the conversion to exact copies. The new revision keeps an earlier barrier from making a standby eligible.
+    #[must_use]
+    pub(crate) fn converted(&self, primary: &RegionName) -> Self {
+        Self { revision: self.revision.saturating_add(1), ..self.moved(primary, None) }
     }
 
     /// After a manual failover, whose primary must serve without a majority.

@@ -91,7 +91,7 @@ pub use geo_durability::GeoDurability;
 pub use hierarchy::{HierarchicalLimit, LimitId, LimitLevel, PathRates};
 pub use limiter::{Burst, CREDIT, DEBT_MAX, RateLimiter};
 pub use local_settings::{LOCAL_SETTINGS, PolicyScope};
-pub use log_copies::{ELECTION_GAP, FAILOVER_GAP, LogCopies};
+pub use log_copies::{ELECTION_GAP, FAILOVER_GAP, FormerCopies, LogCopies};
 pub use offload::EffectiveOffload;
 pub use offload_credentials::{OffloadPolicies, remove_credentials};
 pub use operation::{Object, Operation};

@@ -3,10 +3,12 @@
 //! **Invariants**
 //! - I1  every move raises the tenure. A failover raises it above all that the earlier terms can have had, also unknown ones.
 //! - I2  a failover raises the sum of the gaps by one gap for each term that it passes, since each may have had a failover.
+//! - I3  the copies begin in the tenure that the regions have shared until then, and end with a new one that they share again. The
+//!   tenure after a shared one is left out, because the message IDs of ADR 0023 use its number.
 //!
-//! **Tests**  `tests/primary.rs` checks I1 and I2.
+//! **Tests**  `tests/primary.rs` checks I1, I2 and I3.
 
-use base::Tenure;
+use base::{RegionName, Tenure};
 use serde::{Deserialize, Serialize};
 
 /// The tenures of one term. Its failover takes the first, and each switchover the next.
@@ -22,6 +24,8 @@ pub const FAILOVER_GAP: u64 = 1 << 32;
 #[serde(default)]
 pub struct LogCopies {
     pub tenure: Tenure,
+    /// The tenure in which the copies began. Until then, each region has written a replica of its own in it.
+    pub first_tenure: Tenure,
     /// The term from which tenures count.
     pub first_term: u64,
     /// The offsets that all failovers have skipped.
@@ -34,6 +38,17 @@ pub struct LogCopies {
     pub lossy_failover: Tenure,
     /// No late message is published before an operator asks for it.
     pub holds_late_messages: bool,
+    /// Until this Unix time in milliseconds, the first primary's coordinators may have transactional ids from before the copies.
+    pub earlier_ids_until_ms: u64,
+}
+
+/// What remains of exact copies when a namespace loses its protection.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FormerCopies {
+    /// Its tenure is the one in which all regions write now. A later protection continues with these numbers.
+    pub copies: LogCopies,
+    /// The last primary. It keeps the namespace's transactional ids in the transaction log.
+    pub primary: RegionName,
 }
 
 impl LogCopies {
@@ -51,7 +66,7 @@ impl LogCopies {
     #[must_use]
     pub(crate) fn after_failover(self, before: u64, term: u64, gap: u64) -> Self {
         let gaps = self.gaps.saturating_add(term.saturating_sub(before).saturating_mul(gap)); // I2
-        let tenure = self.first_tenure_of(term).max(self.tenure.next());
+        let tenure = self.first_tenure_of(term).max(self.next_tenure());
         Self { tenure, gaps, failover: tenure, lossy_failover: tenure, ..self }
     }
 
@@ -64,7 +79,20 @@ impl LogCopies {
 
     #[must_use]
     pub(crate) fn after_switchover(self) -> Self {
-        Self { tenure: self.tenure.next(), ..self }
+        Self { tenure: self.next_tenure(), ..self }
+    }
+
+    /// I3
+    #[must_use]
+    pub(crate) fn ended(self) -> Self {
+        let tenure = self.next_tenure();
+        Self { tenure, first_tenure: tenure, closed_gaps: self.gaps, failover: Tenure::default(), ..self }
+    }
+
+    /// I3
+    fn next_tenure(self) -> Tenure {
+        let is_shared = self.tenure == self.first_tenure && self.tenure > Tenure::default();
+        if is_shared { self.tenure.next().next() } else { self.tenure.next() }
     }
 
     /// Whether the tenure belongs to a later term, which must then begin (I1).

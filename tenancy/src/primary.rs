@@ -16,7 +16,7 @@
 //!
 //! **Tests**  `tests/primary.rs`.
 
-use crate::{AutoFailover, AutoFailoverError, ElectionResult, FAILOVER_GAP, FailoverSettings, LogCopies};
+use crate::{AutoFailover, AutoFailoverError, ElectionResult, FAILOVER_GAP, FailoverSettings, FormerCopies, LogCopies};
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +83,9 @@ pub struct PrimaryRecord {
     /// Set if the namespace is protected, and its standbys are exact copies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copies: Option<LogCopies>,
+    /// Set if they have been, and are not now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub former_copies: Option<Box<FormerCopies>>,
 }
 
 /// A requested change of the primary region.
@@ -123,6 +126,8 @@ pub enum PrimaryError {
     Moving { home: RegionName, to: RegionName },
     #[error("a record of term {term} and step {step} is out of range: numbers go up to {COUNT_MAX}")]
     OutOfRange { term: u64, step: u64 },
+    #[error("only standbys that are exact copies can hold late messages: run `meridian geo protect` with --convert")]
+    NoCopies,
     #[error(transparent)]
     AutoFailover(#[from] AutoFailoverError),
 }
@@ -167,7 +172,7 @@ impl PrimaryRecord {
     /// The limit that an automatic failover of this namespace would exceed.
     pub fn check_settings(&self, settings: &FailoverSettings) -> Result<(), AutoFailoverError> {
         if settings.is_lossless() && self.copies.is_none() {
-            return Err(AutoFailoverError::MaxLoss);
+            return Err(AutoFailoverError::NoCopies);
         }
         settings.check()
     }
@@ -219,6 +224,12 @@ impl PrimaryRecord {
             term += 1;
             step = 0;
         }
+        // The record no longer names the primary when that is removed.
+        let former_copies = match copies.zip(self.home.clone()).filter(|_| home.is_none()) {
+            Some((copies, primary)) => Some(Box::new(FormerCopies { copies: copies.ended(), primary })),
+            None => self.former_copies.clone(),
+        };
+        let copies = copies.filter(|_| home.is_some());
         Self {
             term,
             step,
@@ -235,6 +246,7 @@ impl PrimaryRecord {
             by,
             auto_failover,
             copies,
+            former_copies,
         }
         .with_protection(protected)
     }
@@ -245,11 +257,32 @@ impl PrimaryRecord {
     /// If that is running.
     pub fn with_protection(mut self, on: bool) -> Result<Self, PrimaryError> {
         self.protected = on && self.home.is_some();
-        self.copies = self.copies.filter(|_| self.allows_auto_failover());
+        let keeps_copies = self.allows_auto_failover();
+        if let Some((copies, primary)) = self.copies.take_if(|_| !keeps_copies).zip(self.home.clone()) {
+            self.former_copies = Some(Box::new(FormerCopies { copies: copies.ended(), primary }));
+        }
         if !self.allows_auto_failover() && self.auto_failover.take().is_some_and(|auto| !auto.is_paused()) {
             return Err(AutoFailoverError::Running.into());
         }
         Ok(self)
+    }
+
+    /// Whether the standbys could be exact copies, and are not.
+    pub fn awaits_conversion(&self) -> bool {
+        self.allows_auto_failover() && self.copies.is_none()
+    }
+
+    /// Makes the standbys exact copies, if they can be. They may be elected again once they have copied the logs. The record must
+    /// be the result of [`Self::apply`] in the primary.
+    #[must_use]
+    pub fn converted(mut self, earlier_ids_until_ms: u64) -> Self {
+        let Some(home) = self.home.clone().filter(|_| self.awaits_conversion() && self.to.is_none()) else {
+            return self;
+        };
+        let copies = self.former_copies.take().map_or_else(|| LogCopies::new(self.term), |former| former.copies);
+        self.copies = Some(LogCopies { earlier_ids_until_ms, ..copies });
+        self.auto_failover = self.auto_failover.map(|auto| Box::new(auto.converted(&home)));
+        self
     }
 
     fn allows_auto_failover(&self) -> bool {
@@ -292,6 +325,7 @@ impl PrimaryRecord {
         Self {
             term,
             copies: if is_move { self.copies.map(after_move) } else { self.copies },
+            former_copies: self.former_copies.clone(),
             writer: home.clone(),
             writer_number: Some(number),
             home,

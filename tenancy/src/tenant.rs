@@ -132,10 +132,18 @@ pub struct TenantMirror {
 
 /// The protection of the namespaces that a tenant creates from now on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct NewNamespaces {
     /// Applies while the tenant has no protected namespace. Otherwise a new one joins most of the others.
     pub primary: RegionName,
     pub regions: BTreeSet<RegionName>,
+    /// All those regions were able to have exact copies when the tenant was protected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_copies: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub holds_late_messages: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub geo_durability: Option<crate::GeoDurability>,
 }
 
 /// The merge mode of each field between the regions of a [`TenantMirror`].

@@ -40,7 +40,7 @@ fn apply(
 fn no_loss_needs_exact_copies_and_only_an_election_counts_as_lossless() {
     let auto = AutoFailover::start(None, FailoverSettings { max_loss_s: Some(0), ..settings() }, 1).unwrap();
     assert_eq!(auto.settings.durability(GeoDurability::Async).0, GeoDurability::Sync { regions: 1 });
-    assert_eq!(running().with_auto_failover(&region("east"), auto.clone()), Err(AutoFailoverError::MaxLoss.into()));
+    assert_eq!(running().with_auto_failover(&region("east"), auto.clone()), Err(AutoFailoverError::NoCopies.into()));
 
     let record = PrimaryRecord { copies: Some(LogCopies::new(0)), ..running() };
     let record = record.with_auto_failover(&region("east"), auto).unwrap();

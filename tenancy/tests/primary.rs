@@ -203,3 +203,21 @@ fn log_copies_i1_and_i2_a_failover_passes_every_move_that_its_region_has_missed(
     }
     assert_eq!(record.with_protection(false).unwrap().copies, None);
 }
+
+#[test]
+fn log_copies_i3_tenures_keep_growing_when_the_protection_ends_and_begins_again() {
+    let tenure = |record: &PrimaryRecord| {
+        record.copies.or(record.former_copies.as_ref().map(|former| former.copies)).unwrap().tenure.0
+    };
+    let protect = |record: PrimaryRecord, primary: &str| {
+        record.apply(set(primary), None, author(primary, 0)).unwrap().with_protection(true).unwrap().converted(0)
+    };
+    let first = protect(PrimaryRecord::default(), "east");
+    let cleared = first.apply(PrimaryTransition::Clear, None, author("east", 0)).unwrap();
+    assert_eq!(cleared.former_copies.as_ref().unwrap().primary, region("east"));
+    let second = protect(cleared.clone(), "west");
+    let moved = second.apply(set("east"), None, author("west", 0)).unwrap();
+    let unprotected = moved.clone().with_protection(false).unwrap();
+    assert_eq!([&first, &cleared, &second, &moved, &unprotected].map(tenure), [0, 32, 32, 34, 35]);
+    assert!(second.former_copies.is_none() && unprotected.copies.is_none());
+}

@@ -16,13 +16,15 @@ use std::collections::BTreeSet;
 #[derive(Debug, clap::Args)]
 #[command(
     group = clap::ArgGroup::new("scope").args(["namespace", "topic"]).required(true),
-    group = clap::ArgGroup::new("action").args(["publish", "drop"]),
     after_help = "A region that returns after a failover has its unreplicated messages published by the new primary. It holds those that \
 could repeat a result or replace a newer value. A value whose key has a newer one is never published.\n\nExamples:\n  \
-meridian geo late --namespace acme/orders\n  meridian geo late --topic acme/orders/payments --publish --reason input\n  \
-meridian geo late --namespace acme/orders --drop"
+meridian geo late list --namespace acme/orders\n  meridian geo late publish --topic acme/orders/payments --reason input\n  \
+meridian geo late drop --namespace acme/orders"
 )]
 pub(crate) struct LateArgs {
+    /// What to do with the held messages
+    #[arg(ignore_case = true, default_value = "list")]
+    action: Action,
     #[command(flatten)]
     common: CommonArgs,
     /// All topics of this namespace
@@ -31,18 +33,22 @@ pub(crate) struct LateArgs {
     /// This topic, with all its partitions
     #[arg(long, value_name = "TOPIC")]
     topic: Option<String>,
-    /// Publish the held messages
-    #[arg(long)]
-    publish: bool,
-    /// Delete the held messages for good
-    #[arg(long)]
-    drop: bool,
     /// Publish or drop only those that are held for this reason
-    #[arg(long, value_name = "REASON", requires = "action", value_parser = parse_reason)]
+    #[arg(long, value_name = "REASON", value_parser = parse_reason)]
     reason: Option<HoldReason>,
     /// How to reach a region, instead of its registered address: NAME=URL or NAME=CONTEXT; may be repeated
     #[arg(long, value_name = "NAME=URL")]
     region: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Action {
+    /// Count them, by topic and reason
+    List,
+    /// Publish them
+    Publish,
+    /// Delete them for good
+    Drop,
 }
 
 fn parse_reason(text: &str) -> Result<HoldReason, String> {
@@ -53,10 +59,11 @@ fn parse_reason(text: &str) -> Result<HoldReason, String> {
 pub(super) fn run(args: &LateArgs) -> Result<(), Failure> {
     let scope = Scope::read(None, args.namespace.as_deref(), args.topic.as_deref())?;
     let regions = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
-    let op = match (args.publish, args.drop) {
-        (true, _) => LateOp::Publish(args.reason),
-        (_, true) => LateOp::Drop(args.reason),
-        _ => LateOp::List,
+    let op = match args.action {
+        Action::List if args.reason.is_some() => return Err(Failure::usage("--reason applies to publish and drop")),
+        Action::List => LateOp::List,
+        Action::Publish => LateOp::Publish(args.reason),
+        Action::Drop => LateOp::Drop(args.reason),
     };
     let topics = block_on(late::apply(args.common.api.access()?, &regions, &scope, op))?;
     args.common.output.print(&json!({ "topics": topics }), &describe(&topics, op).join("\n"))

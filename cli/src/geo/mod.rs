@@ -57,8 +57,6 @@ pub(crate) enum GeoCommand {
     /// Return to a recovered region: it catches up, is verified, and becomes the primary again
     Failback(migration::SwitchoverArgs),
     /// List, publish or drop the late messages that former primary regions hold
-    // No command makes standbys exact copies yet (ADR 0065), and only those hold messages.
-    #[command(hide = true)]
     Late(late::LateArgs),
     /// Give a namespace a primary region: other regions redirect its clients there
     SetPrimary(primary::SetArgs),

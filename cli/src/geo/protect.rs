@@ -12,8 +12,10 @@ use client::geo::scope::Scope;
 use client::runtime::block_on;
 use parity::pluralize;
 use serde_json::json;
-use std::collections::BTreeSet;
 use std::time::Duration;
+use tenancy::GeoDurability;
+
+const MAX_LOSS_MAX: Duration = Duration::from_secs(86_400);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ScopeArgs {
@@ -56,20 +58,55 @@ pub(crate) struct ProtectArgs {
     /// Fail over without an operator once the primary has been silent for this long, such as 5s. Needs three voters: regions and witnesses
     #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
     auto_failover: Option<Duration>,
-    /// Elect no standby that is further behind than this, in whole seconds [default: no limit]
-    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds, requires = "auto_failover")]
+    /// The most that a failover may lose, in whole seconds. With 0, receipts wait for a standby [default: no limit]
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
     max_loss: Option<Duration>,
+    /// What happens to the messages that only a lost primary had, when it returns [default: publish]
+    #[arg(long, value_name = "ACTION", ignore_case = true)]
+    late_messages: Option<LateMessages>,
+    /// Make standbys that have replicas of their own exact copies now. They copy all messages again, and cannot take over meanwhile
+    #[arg(long)]
+    convert: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum LateMessages {
+    /// Publish those that can neither repeat a result nor replace a newer value
+    Publish,
+    /// Keep all of them for `meridian geo late`
+    Hold,
 }
 
 impl ProtectArgs {
-    fn auto_failover(&self) -> Result<Option<Wanted>, Failure> {
+    fn protection(&self) -> Result<Protection, Failure> {
+        let parse = |name: &String| RegionName::parse(name.trim()).map_err(Failure::usage);
+        let max_loss_s = self.max_loss_s()?;
+        let auto_failover = self
+            .auto_failover
+            .map(|timeout| Wanted { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), max_loss_s });
+        // Without voters that can bar a standby, the bound is a policy of the namespace.
+        let geo_durability = max_loss_s.filter(|_| auto_failover.is_none()).map(|seconds| match seconds {
+            0 => GeoDurability::Sync { regions: 1 },
+            seconds => GeoDurability::Bounded { seconds },
+        });
+        Ok(Protection {
+            primary: parse(&self.primary)?,
+            standbys: self.standby.iter().map(parse).collect::<Result<_, _>>()?,
+            auto_failover,
+            converts: self.convert,
+            holds_late_messages: self.late_messages.map(|action| action == LateMessages::Hold),
+            geo_durability,
+        })
+    }
+
+    fn max_loss_s(&self) -> Result<Option<u32>, Failure> {
         if self.max_loss.is_some_and(|loss| loss.subsec_nanos() > 0) {
             return Err(Failure::usage("--max-loss takes whole seconds, such as 1s"));
         }
-        let max_loss_s = self.max_loss.map(|loss| u32::try_from(loss.as_secs()).unwrap_or(u32::MAX));
-        Ok(self
-            .auto_failover
-            .map(|timeout| Wanted { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), max_loss_s }))
+        if self.max_loss.is_some_and(|loss| loss > MAX_LOSS_MAX) {
+            return Err(Failure::usage(format!("--max-loss must be from 0 to {} seconds", MAX_LOSS_MAX.as_secs())));
+        }
+        Ok(self.max_loss.map(|loss| u32::try_from(loss.as_secs()).unwrap_or(u32::MAX)))
     }
 }
 
@@ -77,9 +114,7 @@ impl ProtectArgs {
 pub(super) fn protect(args: &ProtectArgs) -> Result<(), Failure> {
     let (scope, regions) = args.scope.read()?;
     let common = &args.scope.common;
-    let parse = |name: &String| RegionName::parse(name.trim()).map_err(Failure::usage);
-    let standbys: BTreeSet<_> = args.standby.iter().map(parse).collect::<Result<_, _>>()?;
-    let wanted = Protection { primary: parse(&args.primary)?, standbys, auto_failover: args.auto_failover()? };
+    let wanted = args.protection()?;
     if wanted.standbys.contains(&wanted.primary) {
         return Err(Failure::usage(format!("region {} is the primary, and cannot be a standby too", wanted.primary)));
     }

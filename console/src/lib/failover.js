@@ -15,7 +15,7 @@ export const STATES = {
 
 /** Settings are shown in seconds, because `span` rounds. @param {AutoFailover} auto */
 export function settingsText({ timeout_ms, max_loss_s, voters }) {
-  const loss = max_loss_s ? `largest loss ${max_loss_s} s` : "no loss limit";
+  const loss = max_loss_s === undefined ? "no loss limit" : `largest loss ${max_loss_s} s`;
   return `Time-out ${timeout_ms / 1_000} s, ${loss}, voters ${voters.join(", ")}`;
 }
 

@@ -75,8 +75,9 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let local = directory.cluster_name();
         let mut policies = given.clone().at_creation(local);
         let protection = protection::of_new_namespace(context, &namespace)?;
-        if let Some((regions, _)) = &protection {
-            policies.replication_clusters.extend(regions.clone());
+        if let Some((settings, _)) = &protection {
+            policies.replication_clusters.extend(settings.regions.clone());
+            policies.geo_durability = policies.geo_durability.or(settings.geo_durability);
             policies.share_rates(local, None);
         }
         check_clusters(context, &namespace, &policies.allowed_clusters)?;

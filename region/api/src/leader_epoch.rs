@@ -27,6 +27,11 @@ pub fn current(record: Option<&PrimaryRecord>) -> i32 {
     if epoch == 0 { 0 } else { epoch | SOURCE_MASK }
 }
 
+/// The lowest epoch that any region issues under this record.
+pub fn first(record: Option<&PrimaryRecord>) -> i32 {
+    current(record) & !SOURCE_MASK
+}
+
 /// The epoch in a partition's metadata. It stays below the namespace's next epoch, and so stops growing after 16,383 owners.
 pub fn of_partition(namespace_epoch: i32, owner_epoch: u64) -> i32 {
     namespace_epoch.saturating_add(i32::try_from(owner_epoch).map_or(SOURCE_MASK, |epoch| epoch.min(SOURCE_MASK)))

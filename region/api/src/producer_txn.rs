@@ -10,6 +10,8 @@ use base::{NamespaceName, NodeId, SubscriptionName, TopicName};
 use serde::{Deserialize, Serialize};
 
 pub const TRANSACTIONAL_ID_BYTES_MAX: usize = 512;
+/// An idle transactional id is forgotten after this time. It is Kafka's default: seven days.
+pub const ID_EXPIRY_MS: u64 = 7 * 24 * 3_600_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerTxnRequest {
@@ -113,4 +115,20 @@ pub struct ProducerCall {
     /// It may see the transactional ids of other roles, and take them over.
     pub is_privileged: bool,
     pub op: ProducerOp<(TopicName, Option<SubscriptionName>)>,
+    /// Set if a region's coordinator has passed the request on to the namespace's transaction log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handover: Option<Box<Handover>>,
+}
+
+impl ProducerCall {
+    pub fn is_implicit(&self) -> bool {
+        matches!(self.op, ProducerOp::Add { is_implicit: true, .. })
+    }
+}
+
+/// What a region's coordinator knows of a transactional id from before its namespace had a transaction log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handover {
+    /// Its stored row, if it has one.
+    pub row: Option<String>,
 }

@@ -20,6 +20,7 @@ use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
 use crate::registrar::Registrar;
 use crate::replication::barriers::Barriers;
+use crate::replication::conversions::Conversions;
 use crate::replication::deletions::PendingDeletions;
 use crate::replication::failover::Failover;
 use crate::replication::inventories::Inventories;
@@ -70,6 +71,7 @@ pub struct Broker {
     announcer: NodeAnnouncer,
     listeners: ListenerAnnouncer,
     inventories: Inventories,
+    conversions: Conversions,
     deletions: PendingDeletions,
     barriers: Barriers,
     failover: Failover,
@@ -117,6 +119,7 @@ impl Broker {
             announcer: NodeAnnouncer::default(),
             listeners: ListenerAnnouncer::default(),
             inventories: Inventories::default(),
+            conversions: Conversions::default(),
             deletions: PendingDeletions::default(),
             barriers: Barriers::default(),
             failover: Failover::new(rng.fork("lease").next_u64()),

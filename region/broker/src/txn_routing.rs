@@ -63,6 +63,11 @@ impl TxnRouting {
                 if let Some(bundle) = router.core.bundle_of(&to) {
                     router.with_bundles(|bundles, env| bundles.assign(&bundle, env));
                 }
+                // A request that one coordinator passes to another would otherwise wait for the client's time-out.
+                if matches!(&message.signal, Signal::Request(call) if !call.is_implicit()) {
+                    let code = api::event::ErrorCode::CoordinatorNotFound;
+                    TopicCall::Txn(Box::new(message)).reject(code, "the coordinator is loading; try again", router.out);
+                }
             }
         }
     }

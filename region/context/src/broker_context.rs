@@ -273,6 +273,11 @@ impl BrokerContext {
         self.is_known_by_all_nodes(20)
     }
 
+    /// The same for data format 21: standbys that are exact copies.
+    pub fn is_format_21_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(21)
+    }
+
     pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }

@@ -73,6 +73,7 @@ impl BrokerContext {
             .chain(self.is_format_16_enabled().then(Capability::mqtt_shards))
             .chain(self.knows_amqp_rules().then(Capability::amqp_rules))
             .chain(self.is_format_20_enabled().then(Capability::all_settings))
+            .chain(self.is_format_21_enabled().then(Capability::exact_copies))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
         RegionInventory {
             name: self.options.region_name.clone(),
@@ -99,11 +100,13 @@ impl BrokerContext {
             |one: &&Capability| one.0 != StateKind::ObjectStore || offload_rules::is_automatic(self, &offload);
         let needs = offers.iter().filter(is_used).cloned().chain(self.region_needs(name)).collect();
         offers.extend(self.writes_objects(name).then(Capability::object_class));
+        let awaits_conversion = directory.primary(name).is_some_and(tenancy::PrimaryRecord::awaits_conversion);
         Some(NamespaceInventory {
             name: name.clone(),
             is_protected: directory.is_protected(name),
             is_suspended: directory.tenant(tenant).is_some_and(TenantInfo::is_suspended),
             is_emptied: self.emptied.contains(name),
+            needs_conversion: awaits_conversion && self.is_format_21_enabled() && !self.converts_by_itself(name),
             needs,
             offers,
             digests: StateKind::ALL.iter().filter_map(|kind| Some((*kind, self.digest(*kind, name)?))).collect(),
@@ -175,6 +178,7 @@ impl BrokerContext {
             .chain(capabilities(StateKind::Disk, ["space"]))
             .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
             .chain((directory.mqtt_shards(name) > 1).then(Capability::mqtt_shards))
+            .chain(self.log_copies(name).map(|_| Capability::exact_copies()))
             .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
     }
 
@@ -229,6 +233,15 @@ impl BrokerContext {
             .map(|(_, region)| region)
             .find(|region| !region.offers.contains(capability))
             .map(|region| region.name.clone())
+    }
+
+    /// Whether this region and all these are known to have the capability of exact copies.
+    pub fn all_know_copies<'a>(&self, mut regions: impl Iterator<Item = &'a RegionName>) -> bool {
+        let capability = Capability::exact_copies();
+        let offers = |region: &RegionName| {
+            self.inventories.regions.get(region).is_some_and(|(_, theirs)| theirs.offers.contains(&capability))
+        };
+        self.is_format_21_enabled() && regions.all(|region| *region == self.options.region_name || offers(region))
     }
 
     /// Whether all nodes apply ACLs on queues and exchanges, and the default queue type of a virtual host.

@@ -59,6 +59,8 @@ pub struct BrokerOptions {
     pub ordered_negative_ack: bool,
     /// Whether topics with a backlog are loaded before any client uses them.
     pub load_backlogs: bool,
+    /// A protected namespace up to this size is converted to exact copies without an operator; `None`: none is.
+    pub convert_bytes_max: Option<u64>,
     /// The default acknowledgement time-out of AMQP queues; 0 is none.
     pub amqp_consumer_timeout_ms: u64,
     pub metrics: api::stats::MetricsOptions,
@@ -110,6 +112,7 @@ impl BrokerOptions {
             connections_max: 50_000,
             ordered_negative_ack: false,
             load_backlogs: true,
+            convert_bytes_max: None,
             amqp_consumer_timeout_ms: 0,
             metrics: api::stats::MetricsOptions::default(),
             traces: false,

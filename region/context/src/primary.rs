@@ -153,6 +153,28 @@ impl BrokerContext {
         self.directory.primary(namespace)?.copies
     }
 
+    /// Whether a protected namespace is small enough to be converted to exact copies without an operator.
+    pub fn converts_by_itself(&self, namespace: &NamespaceName) -> bool {
+        self.options.convert_bytes_max.is_some_and(|most| self.usage.stored_bytes_of(namespace) <= most)
+    }
+
+    /// The record with which a namespace's standbys become exact copies.
+    pub fn converted(&self, namespace: &NamespaceName, record: PrimaryRecord, now_ms: u64) -> PrimaryRecord {
+        let may_have_ids = self.directory.uses_kafka(namespace) || self.former_copies(namespace).is_some();
+        record.converted(if may_have_ids { now_ms + api::producer_txn::ID_EXPIRY_MS } else { 0 })
+    }
+
+    /// `None` unless they have been exact copies, and are not now.
+    pub fn former_copies(&self, namespace: &NamespaceName) -> Option<&tenancy::FormerCopies> {
+        self.directory.primary(namespace)?.former_copies.as_deref()
+    }
+
+    /// The numbers of the namespace's transaction log, if that has its transactional ids for this region.
+    pub fn txn_log_of(&self, namespace: &NamespaceName) -> Option<tenancy::LogCopies> {
+        let former = self.former_copies(namespace).filter(|former| former.primary == self.options.region_name);
+        self.log_copies(namespace).or(former.map(|former| former.copies))
+    }
+
     /// Whether a transaction's commit is written to the namespace's commit log, for its standbys.
     pub fn records_commits(&self, namespace: &NamespaceName) -> bool {
         self.orders_progress(namespace) && self.is_format_12_enabled() && self.log_copies(namespace).is_none()

@@ -61,6 +61,13 @@ impl UsageView {
         Some(tenant)
     }
 
+    /// The bytes that a namespace stores in logs, on all nodes.
+    pub fn stored_bytes_of(&self, namespace: &NamespaceName) -> u64 {
+        let records = self.records.range((namespace.clone(), NodeId(0))..).take_while(|((own, _), _)| own == namespace);
+        let of_logs = records.filter(|((_, node), _)| *node != api::usage::TABLES_NODE);
+        of_logs.map(|(_, (_, usage))| usage.stored_bytes()).sum()
+    }
+
     pub fn record(&self, namespace: &NamespaceName, node: NodeId) -> Option<(u64, Usage)> {
         self.records.get(&(namespace.clone(), node)).copied()
     }

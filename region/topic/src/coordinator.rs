@@ -152,6 +152,10 @@ impl CoordinatorHost {
         match (self.0.as_deref_mut(), input) {
             (Some(State::Running { coordinator, producers, .. }), input) => match input {
                 CoordinatorInput::Message(TxnMessage { txn, signal: Signal::Request(call), .. }) => {
+                    let has_log = env.core.txn_log_of(&call.namespace).is_some();
+                    if let Some(message) = producers.pass_on(&call, has_log, coordinator, env.now) {
+                        return env.out.notify(TopicEvent::Txn(Box::new(message)));
+                    }
                     let outcome = match call.op {
                         ProducerOp::Init { .. } | ProducerOp::Add { .. } if env.core.is_log_full() => {
                             Some(Err((ErrorCode::Storage, LOG_FULL.to_owned())))
@@ -256,7 +260,8 @@ fn start(id: u64, table: Table, topic: &base::TopicName, env: &TopicEnv<'_>) -> 
     let core = env.core;
     let mut coordinator = Box::new(if topic.is_txn_log() {
         let namespace = topic.namespace().clone();
-        let copies = core.log_copies(&namespace).unwrap_or_default();
+        let former = core.former_copies(&namespace).map(|former| former.copies);
+        let copies = core.log_copies(&namespace).or(former).unwrap_or_default();
         Coordinator::open_log(OwnLog { namespace, copies }, core.options.region, table, env.now)?
     } else {
         Coordinator::open(id, core.options.region, table, env.now)?

@@ -391,7 +391,12 @@ impl Catalog for Namespace<'_> {
     }
 
     fn epoch_region(&self) -> Option<RegionId> {
-        self.core.directory.primary(self.name).map(|_| self.core.options.region)
+        // An offset of an exact copy is valid in every region.
+        self.core
+            .directory
+            .primary(self.name)
+            .filter(|record| record.copies.is_none())
+            .map(|_| self.core.options.region)
     }
 
     fn is_protected(&self) -> bool {

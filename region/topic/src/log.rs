@@ -6,12 +6,14 @@
 pub(crate) mod appends;
 mod caching;
 mod compacted;
+pub(crate) mod conversion;
 mod copied_entries;
 mod copied_progress;
 pub(crate) mod copy;
 pub mod dedup;
 mod dispatch_rates;
 pub mod foreign_ids;
+mod former_copy;
 pub(crate) mod group_hold;
 mod idempotence;
 pub(crate) mod imported;
@@ -108,6 +110,9 @@ pub struct TopicLog {
 struct RareState {
     publish_rate: LazyBox<PublishRateSample>,
     saved_state: LazyBox<saved_state::SavedState>,
+    /// The oldest first.
+    conversions: Vec<conversion::Conversion>,
+    common: Option<former_copy::CommonPart>,
 }
 
 base::untouched!(RareState);

@@ -155,21 +155,25 @@ pub(crate) fn leader_epochs(log: &TopicLog, core: &BrokerContext) -> LeaderEpoch
 
 /// The offset beyond which a consumer with this leader epoch must go back, if it has come from another region.
 pub(crate) fn epoch_end(epoch: i32, start: u64, log: &TopicLog, core: &BrokerContext) -> Option<u64> {
-    let map = log.state().offsets.as_ref();
+    let map = log.offset_map();
     // Exact copies never give one offset to two records.
-    if log.copy_role().is_some() || (map.is_none() && !needs_map(log, core)) {
+    let own = match log.copy_role() {
+        Some(_) => log.last_conversion().filter(|conversion| epoch < conversion.leader_epoch)?.region(),
+        None => core.options.region,
+    };
+    if map.is_none() && !needs_map(log, core) {
         return None;
     }
     // A request that has waited for the topic to load comes before its map. All of its records may then be new to the consumer.
     let end = |(region, points): (RegionId, usize)| {
         map.map_or(start, |map| match map.divergence(region, points, start) {
             // The log may end with a gap, in which a consumer has nothing to skip.
-            end if end >= map.layout().end() => end.max(log.state().next_index),
+            end if end >= map.layout().end() && log.copy_role().is_none() => end.max(log.state().next_index),
             first => first,
         })
     };
     match leader_epoch::source(epoch) {
-        Some(source) => (source.0 != core.options.region).then(|| end(source)),
+        Some(source) => (source.0 != own).then(|| end(source)),
         // It last read before the namespace had a primary region, and after a failover it may be from anywhere.
         None if epoch == 0 && core.directory.primary(log.name().namespace())?.term > 0 => {
             log.settings().remote_regions.iter().filter_map(|name| Some(end((core.region_number(name)?, 0)))).min()

@@ -421,11 +421,9 @@ pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &Brok
     let start = start_offset(log).min(log.state().next_index);
     // The log may end with a gap, in which a consumer that has read everything keeps its offset.
     let unmapped = if log.copy_role().is_some() { offset.clamp(start, log.state().next_index) } else { start };
-    let offset = log.state().offsets.as_ref().filter(|_| log.copy_role().is_none()).map_or(unmapped, |map| {
-        match map.translate(from, offset, start) {
-            end if end >= map.layout().end() => offset.min(log.state().next_index).max(end),
-            unread => unread,
-        }
+    let offset = log.offset_map().map_or(unmapped, |map| match map.translate(from, offset, start) {
+        end if end >= map.layout().end() && log.copy_role().is_none() => offset.min(log.state().next_index).max(end),
+        unread => unread,
     });
     AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
 }
@@ -451,7 +449,7 @@ pub(crate) fn check_resume(offset: u64, log: &TopicLog, core: &BrokerContext) ->
 fn start_offset(log: &TopicLog) -> u64 {
     // A replica or an imported log may begin with a gap, and a consumer in that gap has missed nothing.
     let imported = imported::bounds(log);
-    let is_copy = log.state().offsets.is_some() || imported.is_some();
+    let is_copy = log.offset_map().is_some() || imported.is_some();
     let is_whole = is_copy && log.chain().dropped_up_to() == Position::EARLIEST;
     log_start::start_offset(log.ledger(), log.compacted(), is_whole).max(imported.map_or(0, |bounds| bounds.start))
 }

@@ -131,7 +131,8 @@ impl Rejoin {
             let is_free = matches!(self.job, None | Some(Job::Sending(_)));
             if is_free && state.cut.is_none() && self.paused_until.is_none() {
                 self.stop_job("the region sets a further tail aside", log, env);
-                self.job = Some(Self::first_job(Plan { failover, cut, window }, log, env));
+                let plan = Plan { failover, cut, window, is_replica: log.is_replica() };
+                self.job = Some(Self::first_job(plan, log, env));
             }
             return Err("the standby is setting aside the messages that the primary region lacks".to_owned()); // I1
         }
@@ -154,7 +155,7 @@ impl Rejoin {
         if log.name().is_txn_log() {
             return Job::Listing(plan);
         }
-        if !set_aside::has_tail(log.name()) {
+        if !set_aside::has_tail(log.name()) || plan.is_replica {
             return Job::SettingAside(Box::new(SetAside::new(plan, log)));
         }
         Job::Awaiting(plan, AwaitedLogs::new(Pass::Late(plan.failover), log, env.now.mono, env.core))
@@ -272,7 +273,7 @@ impl Rejoin {
         }
         match &mut self.job {
             Some(Job::SettingAside(job)) => job.complete(done, log, env),
-            Some(Job::Sending(job)) => job.complete(done),
+            Some(Job::Sending(job)) => job.complete(done, log),
             Some(Job::Repairing { ticket: awaited, is_committing }) if *awaited == ticket => {
                 let is_committed = *is_committing && matches!(done, Completion::Attachment { result: Ok(_), .. });
                 if is_committed {

@@ -144,6 +144,8 @@ pub struct DigestRules {
     pub only: Option<RegionId>,
     /// The primary, if the logs are exact copies. It counts as the origin of every entry.
     pub copied_from: Option<RegionId>,
+    /// The logs were exact copies up to here. The region in each of those positions counts as its entry's origin.
+    pub common_end: Position,
 }
 
 impl DigestRules {
@@ -152,7 +154,10 @@ impl DigestRules {
         if let Some(region) = self.copied_from {
             return Some(Origin { region, position });
         }
-        let origin = head.origin.unwrap_or(Origin { region: self.own, position });
+        let origin = match head.origin {
+            _ if position <= self.common_end => Origin { region: position.ledger.region(), position },
+            origin => origin.unwrap_or(Origin { region: self.own, position }),
+        };
         // An entry with unreadable metadata counts as replicated to all regions.
         let chosen = EntryView::of(data).map(|hints| hints.replicate_to).unwrap_or_default();
         let mut others = self.among.iter().filter(|(_, number)| **number != origin.region);

@@ -61,7 +61,14 @@ impl Log {
     fn digest(&self, ask: DigestRequest, count: usize) -> DigestPage {
         let own = self.region;
         let only = ask.only;
-        let rules = DigestRules { own, among: names(), block_entries: ask.block_entries, only, copied_from: None };
+        let rules = DigestRules {
+            own,
+            common_end: base::Position::EARLIEST,
+            among: names(),
+            block_entries: ask.block_entries,
+            only,
+            copied_from: None,
+        };
         let mut digest = Digest::resume(ask.open);
         let start = self.entries.partition_point(|(position, _)| Some(*position) < ask.from);
         let read = &self.entries[start..self.entries.len().min(start + count)];

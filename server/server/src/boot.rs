@@ -180,6 +180,7 @@ impl Server {
         });
         let changes = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), regions, watchers);
         task::spawn(pool.handle(), "meta-watch", changes);
+        task::spawn(pool.handle(), "data-format", format::watch_for_copies(meta.clone(), config.data.clone()));
         task::spawn(pool.handle(), "protected-namespaces", emptied::keep_list(meta.clone(), identity_dir(&config)));
 
         let mut stamps = None;

@@ -60,6 +60,9 @@ pub(super) async fn protect(world: &World, admin: &Caller) -> Result<(), Failure
         primary: RegionName::parse(&first.region).map_err(Failure::config)?,
         standbys,
         auto_failover: Some(WANTED),
+        converts: false,
+        holds_late_messages: None,
+        geo_durability: None,
     };
     let scope = Scope::Namespace(NamespaceName::parse(NAMESPACE).map_err(Failure::config)?);
     protect::protect(config, &[], &scope, &protection).await.map(drop)

@@ -10,19 +10,10 @@ from geo import late_messages
 from geo.kinds import NAMESPACE, TIMEOUT, kafka, meter
 from geo.links import Network, Site
 from geo.whole_transactions import INPUTS, OUTPUTS, KafkaPipeline, kafka_results
-from geo.witness import protect, record
+from geo.witness import protect
 from kafka.kafka_clients import values
 from region import until
 from services.fixtures import amqp_channel
-
-
-def protect_with_copies(primary: Site, standby: Site) -> None:
-    """No command sets this yet, so the record is written as another region would deliver it."""
-    protect(primary)
-    before = record(primary)
-    copied = before | {"step": before["step"] + 1, "copies": {"first_term": before["term"]}}
-    primary.http("POST", f"/admin/v2/meridian/geo/homes/{NAMESPACE}", {"do": "learn", "record": copied})
-    until("the standby has the record", lambda: "copies" in record(standby))
 
 
 def set_up_clients(site: Site) -> None:
@@ -65,7 +56,7 @@ def assert_each_result_once(site: Site, *topics: str) -> None:
 
 def held(site: Site) -> dict[str, dict[str, int]]:
     """For each topic, the number of held messages by reason."""
-    topics = json.loads(site.must("geo", "late", "--namespace", NAMESPACE, "-o", "json"))["topics"]
+    topics = json.loads(site.must("geo", "late", "list", "--namespace", NAMESPACE, "-o", "json"))["topics"]
     count = {one["topic"]: {reason: kind["messages"] for reason, kind in one["held"].items()} for one in topics}
     return {topic.rsplit("/", 1)[1].removesuffix("-partition-0"): reasons for topic, reasons in count.items() if reasons}
 
@@ -78,7 +69,7 @@ def main(folder: str, nodes: int = 1) -> None:
     network = Network(delay_s=0.02)
     east, west = (network.join(Site(folder, name, number, nodes)) for number, name in enumerate(("east", "west"), 1))
     east.must("admin", "namespaces", "set-retention", NAMESPACE, "--time", "-1", "--size", "-1")
-    protect_with_copies(east, west)
+    protect(east)
     set_up_clients(east)
 
     lost = lose_primary(east, west)
@@ -98,9 +89,9 @@ def main(folder: str, nodes: int = 1) -> None:
         assert found == {0: None, 1: "east", 2: None}, (protocol, found)
     assert_each_result_once(west, *OUTPUTS)
 
-    west.must("geo", "late", "--topic", f"{NAMESPACE}/debits", "--publish", "--reason", "input")
+    west.must("geo", "late", "publish", "--topic", f"{NAMESPACE}/debits", "--reason", "input")
     assert kafka_results(west, "debits")[1] >= repeated
-    west.must("geo", "late", "--namespace", NAMESPACE, "--drop")
+    west.must("geo", "late", "drop", "--namespace", NAMESPACE)
     assert held(west) == {}
     assert_each_result_once(west, "credits")
 

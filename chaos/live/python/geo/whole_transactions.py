@@ -1,8 +1,11 @@
-"""A protected primary is killed under exactly-once pipelines. The new one has each result once; the rest arrives late, marked.
+"""A protected primary whose standby is no exact copy yet is killed under exactly-once pipelines.
+
+The new primary has each result once. The rest arrives late, with a mark.
 
 Usage: whole_transactions.py DIRECTORY [NODES]
 """
 
+import os
 import sys
 import threading
 from collections import Counter
@@ -12,6 +15,7 @@ import pulsar
 from confluent_kafka import KafkaException, TopicPartition
 from geo.kinds import NAMESPACE, TIMEOUT, kafka, publish
 from geo.links import Network, Site
+from geo.witness import CONVERT_VARIABLE, protect_without_copies
 from java_client import exit_unless_built
 from kafka.kafka_clients import values
 from region import until
@@ -104,10 +108,11 @@ def start_pipelines(east, west, shell):
 
 def main(folder, nodes="1"):
     exit_unless_built("TransactionShell")
+    os.environ[CONVERT_VARIABLE] = "0"
     network, shell = Network(delay_s=0.02), Shell("TransactionShell")
     east, west = (network.join(Site(folder, name, number, int(nodes))) for number, name in enumerate(("east", "west"), 1))
     east.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/retention", {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1})
-    east.must("geo", "protect", "--namespace", NAMESPACE, "--primary", "east", "--standby", "west")
+    protect_without_copies(east)
     for topic, partitions in [("orders", 2), *((topic, 1) for topic in OUTPUTS)]:
         kafka(east).create(topic, partitions)
     kafka(east).send("orders", [record | {"partition": index % 2} for index, record in enumerate(values(INPUTS))])

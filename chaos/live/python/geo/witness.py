@@ -7,6 +7,7 @@ from geo.links import Network, Site
 from region import BINARY, Region, first_line, until
 
 PROBE = f"/readyz/primary/{NAMESPACE}"
+CONVERT_VARIABLE = "MERIDIAN_REPLICATION__CONVERT_UP_TO_BYTES"
 
 
 class Witness(Region):
@@ -53,6 +54,14 @@ def regions_with_witness(folder, count=1, network=None):
 
 def protect(site, *flags, standbys="west"):
     return site.must("geo", "protect", "--namespace", NAMESPACE, "--primary", site.name, "--standby", standbys, *flags)
+
+
+def protect_without_copies(site, *flags):
+    """As an older version does. The regions must run with `CONVERT_VARIABLE` at 0, or they convert the namespace."""
+    current = record(site)
+    change = {"do": "settle", "home": site.name, "protected": True, "term": current["term"], "step": current["step"]}
+    site.http("POST", f"/admin/v2/meridian/geo/homes/{NAMESPACE}", change)
+    return protect(site, *flags)
 
 
 def record(site):

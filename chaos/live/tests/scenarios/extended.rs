@@ -322,6 +322,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("geo/emptied_region.py", 45),
     // A former primary rejoins as an exact copy: its messages are published late, and no exactly-once result is doubled.
     waiting("geo/exact_copies.py", 65),
+    // Replicas that differ become exact copies under load, and multi-writer replicas again.
+    waiting("geo/conversion.py", 70),
     // Python's producers send without a pause through switchovers.
     waiting("geo/busy_producers.py", 25),
     // In the playground, messages continue after the primary is cut off.

@@ -5,6 +5,7 @@
 use crate::access::ClientConfig;
 use crate::clock;
 use crate::exit::Failure;
+use crate::geo::primary::Convert;
 use crate::geo::protect::{Protection, Regions, refuse, require_success};
 use crate::geo::regions::read;
 use crate::geo::scope::{Scope, namespace_path};
@@ -92,7 +93,7 @@ pub(super) async fn status(regions: &Regions, region: &RegionName) -> Result<Vot
 /// Checks that the namespaces would have enough voters, and that every region reaches every witness.
 pub(super) async fn require_voters(
     regions: &Regions,
-    namespaces: &BTreeSet<NamespaceName>,
+    namespaces: &BTreeMap<NamespaceName, Option<Convert>>,
     protection: &Protection,
     Wanted { timeout_ms, max_loss_s }: Wanted,
 ) -> Result<(), Failure> {
@@ -105,7 +106,7 @@ pub(super) async fn require_voters(
     }
     let witnesses = status(regions, &protection.primary).await?.witnesses;
     let mut members = BTreeSet::new();
-    for namespace in namespaces {
+    for (namespace, convert) in namespaces {
         let replicas = regions.topology.namespace_regions(namespace).await?.into_iter().map(|member| member.name);
         let mut voters: BTreeSet<_> =
             replicas.chain(protection.standbys.clone()).chain([protection.primary.clone()]).collect();
@@ -113,7 +114,8 @@ pub(super) async fn require_voters(
         voters.extend(witnesses.keys().cloned());
         let settings = FailoverSettings { timeout_ms, max_loss_s, voters };
         let record = super::primary::newest(&regions.topology.namespace_regions(namespace).await?);
-        record.check_settings(&settings).map_err(|error| unchanged(namespace, &error))?;
+        let checked = if convert.is_some() { settings.check() } else { record.check_settings(&settings) };
+        checked.map_err(|error| unchanged(namespace, &error))?;
     }
     for region in &members {
         let theirs = status(regions, region).await?.witnesses;

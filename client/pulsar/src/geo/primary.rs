@@ -25,18 +25,52 @@ pub async fn set(
     wanted: Option<&RegionName>,
 ) -> Result<(PrimaryRecord, bool), Failure> {
     let topology = Topology::discover(first, &Scope::Namespace(namespace.clone()).path(), overrides).await?;
-    change(&topology, namespace, wanted, None).await
+    change(&topology, namespace, wanted, ProtectionChange::default()).await
 }
 
-/// Like [`set`], and turns protection on or off if `protected` is given.
+/// What a change of the primary record also sets. `None` leaves it as it is.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct ProtectionChange {
+    pub(super) protected: Option<bool>,
+    pub(super) convert: Option<Convert>,
+    pub(super) holds_late_messages: Option<bool>,
+}
+
+impl ProtectionChange {
+    fn differs_from(self, record: &PrimaryRecord) -> bool {
+        let holds = record.copies.is_some_and(|copies| copies.holds_late_messages);
+        self.protected.is_some_and(|on| on != record.protected)
+            || (self.convert == Some(Convert::Now) && record.awaits_conversion())
+            || self.holds_late_messages.is_some_and(|wanted| wanted != holds)
+    }
+}
+
+/// When the standbys of a protected namespace become exact copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Convert {
+    /// With the protection, if no standby has any topic of it yet.
+    IfNew,
+    Now,
+}
+
+/// Like [`set`], and changes the protection.
 pub(super) async fn change(
     topology: &Topology,
     namespace: &NamespaceName,
     wanted: Option<&RegionName>,
-    protected: Option<bool>,
+    protection: ProtectionChange,
 ) -> Result<(PrimaryRecord, bool), Failure> {
     let regions = topology.namespace_regions(namespace).await?;
-    let settle = |to| json!({ "do": "settle", "home": to, "protected": protected });
+    let settle = |to| {
+        json!({
+            "do": "settle",
+            "home": to,
+            "protected": protection.protected,
+            "convert": protection.convert,
+            "holds_late_messages": protection.holds_late_messages,
+        })
+    };
     let current = newest(&regions);
     let written = match (&current.home, wanted) {
         (Some(primary), Some(to)) if primary != to => {
@@ -49,7 +83,7 @@ pub(super) async fn change(
             check_target(topology, namespace, &regions, to).await.map_err(|obstacle| refuse(namespace, &obstacle))?;
             Some(write(topology, namespace, to, &current, settle(to)).await?)
         }
-        (Some(_), Some(to)) if protected.is_some_and(|on| on != current.protected) => {
+        (Some(_), Some(to)) if protection.differs_from(&current) => {
             Some(write(topology, namespace, to, &current, settle(to)).await?)
         }
         (Some(primary), None) => Some(write(topology, namespace, primary, &current, json!({ "do": "clear" })).await?),

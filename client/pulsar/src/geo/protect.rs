@@ -9,16 +9,17 @@ use crate::admin::api::{Api, users_path};
 use crate::exit::Failure;
 use crate::geo::auto_failover;
 use crate::geo::check::{self, CheckReport};
-use crate::geo::primary;
+use crate::geo::primary::{self, Convert, ProtectionChange};
 use crate::geo::regions::{read, send_with_retry, strings};
 use crate::geo::scope::{Scope, namespace_path};
 use crate::geo::topology::Topology;
 use crate::http::{HttpClient, HttpResponse, encode};
 use base::{NamespaceName, RegionName, TenantName};
-use parity::{MoveBlocker, RegionInventory, StateKind};
+use parity::{Capability, MoveBlocker, RegionInventory, StateKind};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::GeoDurability;
 
 /// How long the final check waits for the standbys' records.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -32,6 +33,11 @@ pub struct Protection {
     pub standbys: BTreeSet<RegionName>,
     /// `None` leaves an automatic failover as it is.
     pub auto_failover: Option<auto_failover::Wanted>,
+    /// Standbys that have replicas of their own become exact copies now, however much they must copy for that.
+    pub converts: bool,
+    /// These two stay as they are if they are `None`.
+    pub holds_late_messages: Option<bool>,
+    pub geo_durability: Option<GeoDurability>,
 }
 
 impl Protection {
@@ -68,16 +74,18 @@ pub async fn protect(
     regions.topology.ask_first(&wanted.primary);
     let namespaces = super::regions::namespaces(&regions.topology.regions, scope).await?;
     regions.require_same_tenant(tenant, wanted).await?;
+    let mut conversions = BTreeMap::new();
     for namespace in &namespaces {
         regions.require_no_conflict(namespace, wanted).await?;
+        conversions.insert(namespace.clone(), regions.conversion(namespace, wanted).await?);
     }
     if let Some(auto) = wanted.auto_failover {
-        auto_failover::require_voters(&regions, &namespaces, wanted, auto).await?;
+        auto_failover::require_voters(&regions, &conversions, wanted, auto).await?;
     }
     regions.mirror_tenant(tenant, matches!(scope, Scope::Tenant(_)), wanted).await?;
     regions.mirror_encryption(tenant, wanted).await?;
-    for namespace in &namespaces {
-        regions.protect(namespace, wanted).await?;
+    for (namespace, convert) in conversions {
+        regions.protect(&namespace, wanted, convert).await?;
     }
     if let Some(auto) = wanted.auto_failover {
         auto_failover::start(&regions, &namespaces, wanted, auto).await?;
@@ -119,7 +127,8 @@ pub async fn unprotect(
             auto_failover::pause_all(&regions, &[namespace.clone()].into(), false).await?;
         }
         if record.protected {
-            primary::change(topology, &namespace, record.home.as_ref(), Some(false)).await?;
+            let change = ProtectionChange { protected: Some(false), ..ProtectionChange::default() };
+            primary::change(topology, &namespace, record.home.as_ref(), change).await?;
             if record.auto_failover.is_some() {
                 let text = format!("the automatic failover of {namespace} has ended with its protection");
                 crate::notice::Notice::InputWarning(&text).emit();
@@ -200,13 +209,51 @@ impl Regions {
         require_success(region, &self.send(region, method, path, body).await?)
     }
 
-    async fn require_version(&self, region: &RegionName) -> Result<(), Failure> {
+    /// Empty for a region whose version has no inventory.
+    async fn offers(&self, region: &RegionName) -> Result<BTreeSet<Capability>, Failure> {
         let response = self.send(region, "GET", "meridian/geo/check", None).await?;
-        let inventory = match response.status {
-            404 => None,
-            _ => serde_json::from_value::<RegionInventory>(require_success(region, &response)?).ok(),
-        };
-        if inventory.is_none_or(|own| own.offers.iter().all(|offer| offer.0 != StateKind::Version)) {
+        if response.status == 404 {
+            return Ok(BTreeSet::new());
+        }
+        let inventory = serde_json::from_value::<RegionInventory>(require_success(region, &response)?);
+        Ok(inventory.map(|own| own.offers).unwrap_or_default())
+    }
+
+    /// One of these regions that cannot have exact copies.
+    async fn without_copies<'a>(
+        &self,
+        regions: impl Iterator<Item = &'a RegionName>,
+    ) -> Result<Option<&'a RegionName>, Failure> {
+        for region in regions {
+            if !self.offers(region).await?.contains(&Capability::exact_copies()) {
+                return Ok(Some(region));
+            }
+        }
+        Ok(None)
+    }
+
+    /// `None` if the namespace stays as it is: it has exact copies, or a region cannot have them.
+    async fn conversion(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<Option<Convert>, Failure> {
+        let members = self.topology.namespace_regions(namespace).await?;
+        let record = primary::newest(&members);
+        let mut regions = BTreeSet::from_iter(wanted.regions());
+        // Otherwise nothing is converted, and the other standbys may be unreachable.
+        if !record.protected || (wanted.converts && record.copies.is_none()) {
+            regions.extend(members.iter().map(|member| &member.name));
+        }
+        match self.without_copies(regions.into_iter()).await? {
+            Some(region) if wanted.converts || record.copies.is_some() => {
+                let reason = format!("region {region} has a node of an older version, which cannot be an exact copy");
+                Err(refuse(namespace, reason, &format!("upgrade every node of region {region}")))
+            }
+            Some(_) => Ok(None),
+            None if wanted.converts => Ok(Some(Convert::Now)),
+            None => Ok((!record.protected).then_some(Convert::IfNew)),
+        }
+    }
+
+    async fn require_version(&self, region: &RegionName) -> Result<(), Failure> {
+        if self.offers(region).await?.iter().all(|offer| offer.0 != StateKind::Version) {
             let reason = format!("region {region} has a node of an older version, which cannot mirror a namespace");
             return Err(refuse("everything", reason, &format!("upgrade every node of region {region}")));
         }
@@ -381,9 +428,25 @@ impl Regions {
         let record = self.call(&wanted.primary, "GET", &format!("tenants/{name}"), None).await?;
         let regions = Vec::from_iter(wanted.regions());
         let primary = protects_new.then_some(&wanted.primary);
+        let older = self.without_copies(wanted.regions()).await?;
+        let has_settings = wanted.holds_late_messages == Some(true) || wanted.geo_durability.is_some();
+        if let Some(region) = older.filter(|_| protects_new && has_settings) {
+            let reason = format!(
+                "region {region} has a node of an older version, which would not apply all options to later namespaces"
+            );
+            return Err(refuse("everything", reason, &format!("upgrade every node of region {region}")));
+        }
+        let has_copies = older.is_none();
         // The standbys come first, so that they accept what the primary sends.
         for region in wanted.standbys.iter().chain([&wanted.primary]) {
-            let body = json!({ "regions": regions, "primary": primary, "tenant": (*region != wanted.primary).then_some(&record) });
+            let tenant = (*region != wanted.primary).then_some(&record);
+            let mut body = json!({ "regions": regions, "primary": primary, "tenant": tenant });
+            // An older version refuses these fields.
+            if has_copies {
+                body["hasCopies"] = json!(true);
+                body["holdsLateMessages"] = json!(wanted.holds_late_messages);
+                body["geoDurability"] = json!(wanted.geo_durability);
+            }
             self.call(region, "POST", &format!("meridian/geo/tenants/{name}"), Some(&body)).await?;
         }
         Ok(())
@@ -413,14 +476,21 @@ impl Regions {
         Ok(())
     }
 
-    async fn protect(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+    async fn protect(
+        &self,
+        namespace: &NamespaceName,
+        wanted: &Protection,
+        convert: Option<Convert>,
+    ) -> Result<(), Failure> {
         let path = format!("namespaces/{}", namespace_path(namespace));
         let topology = &self.topology;
         let replication = format!("{path}/replication");
         let mut regions = BTreeSet::from_iter(strings(&self.call(&wanted.primary, "GET", &replication, None).await?));
         regions.extend(wanted.regions().map(RegionName::to_string));
         // First, so that a new standby never serves clients itself, and so that the next write gives it the namespace's rates.
-        primary::change(topology, namespace, Some(&wanted.primary), Some(true)).await?;
+        let holds_late_messages = wanted.holds_late_messages;
+        let change = ProtectionChange { protected: Some(true), convert, holds_late_messages };
+        primary::change(topology, namespace, Some(&wanted.primary), change).await?;
         self.call(&wanted.primary, "POST", &replication, Some(&json!(regions))).await?;
         for standby in &wanted.standbys {
             let created = self.send(standby, "PUT", &path, Some(&json!({ "replication_clusters": regions }))).await?;
@@ -433,7 +503,12 @@ impl Regions {
                 self.call(standby, "POST", &replication, Some(&json!(regions))).await?;
             }
         }
-        primary::change(topology, namespace, Some(&wanted.primary), Some(true)).await.map(drop)
+        primary::change(topology, namespace, Some(&wanted.primary), change).await?;
+        // Last, because receipts wait for the standbys from now on.
+        if let Some(durability) = wanted.geo_durability {
+            self.call(&wanted.primary, "POST", &format!("{path}/geoDurability"), Some(&json!(durability))).await?;
+        }
+        Ok(())
     }
 }
 

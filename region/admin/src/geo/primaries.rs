@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  a change names the record version it is based on; on a mismatch nothing is written and the current record is returned.
 //! - I2  a primary region must replicate the namespace and be reachable for redirected clients.
-//! - I3  only a super user turns protection on or off, and it begins without the generations of an earlier protection.
+//! - I3  only a super user turns protection on or off, or converts a namespace. Protection begins without the generations of an earlier protection.
 //!
 //! **Out of scope**  The allowed transitions and their results (`tenancy::PrimaryRecord`).
 //!
@@ -88,6 +88,21 @@ struct ExpectedVersion {
     /// Turns protection on or off.
     #[serde(default)]
     protected: Option<bool>,
+    /// The caller has checked that every region of the namespace can have exact copies.
+    #[serde(default)]
+    convert: Option<Convert>,
+    #[serde(default)]
+    holds_late_messages: Option<bool>,
+}
+
+/// When the standbys of a protected namespace become exact copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+enum Convert {
+    /// Now, if no standby has any topic of it. Otherwise the region decides (`broker::replication::conversions`).
+    IfNew,
+    /// The standbys copy its logs again, whatever their size.
+    Now,
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
@@ -126,8 +141,13 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("only a super user turns the protection of namespace {namespace} on or off"); // I3
         return Err(ApiError::new(403, reason));
     }
+    if matches!(&wish, ChangeBody::Settle { seen, .. } if seen.convert.is_some()) && !is_operator(context, &call) {
+        return Err(ApiError::new(403, format!("only a super user converts namespace {namespace} to exact copies")));
+    }
     // Replication delivers such a record. One that a tenant admin has made up could be of any size, or have other voters or tenures.
-    let is_of_operator = |record: &PrimaryRecord| record.auto_failover.is_some() || record.copies.is_some();
+    let is_of_operator = |record: &PrimaryRecord| {
+        record.auto_failover.is_some() || record.copies.is_some() || record.former_copies.is_some()
+    };
     if let ChangeBody::Learn { record } = &wish
         && [Some(&**record), directory.primary(&namespace)].into_iter().flatten().any(is_of_operator)
         && !is_operator(context, &call)
@@ -233,9 +253,25 @@ fn decide(
     }
     let writer = context.directory().cluster_name().clone();
     let author = PrimaryAuthor { writer, writer_number: context.core.options.region, by, now_ms };
+    let is_converted = matches!(&transition, PrimaryTransition::Set { home } if *home == author.writer)
+        && seen.convert.is_some_and(|convert| may_convert(context, namespace, convert));
     let next = current.apply(transition, seen.publishers, author);
     let next = next.and_then(|next| next.with_protection(seen.protected.unwrap_or(current.protected)));
-    next.map(Ok).map_err(|error| rejected(namespace, &error))
+    let next = next.map_err(|error| rejected(namespace, &error))?;
+    let mut next = if is_converted { context.core.converted(namespace, next, now_ms) } else { next };
+    match (&mut next.copies, seen.holds_late_messages) {
+        (Some(copies), Some(holds)) => copies.holds_late_messages = holds,
+        (None, Some(true)) => return Err(rejected(namespace, &PrimaryError::NoCopies)),
+        (None, Some(false)) | (_, None) => (),
+    }
+    Ok(Ok(next))
+}
+
+fn may_convert(context: &Context<'_>, namespace: &NamespaceName, convert: Convert) -> bool {
+    let directory = context.directory();
+    let is_replicated = directory.namespace(namespace).is_some_and(|own| own.replication_clusters.len() > 1);
+    let has_topics = !directory.topics_of(namespace, base::Domain::Persistent, None, 1).is_empty();
+    context.core.is_format_21_enabled() && (convert == Convert::Now || !is_replicated || !has_topics)
 }
 
 fn outdated(namespace: &NamespaceName, record: &PrimaryRecord) -> HttpResponse {

@@ -74,16 +74,15 @@ pub(crate) fn require_unprotected(context: &Context<'_>, namespace: &NamespaceNa
     Err(ApiError::new(412, reason))
 }
 
-/// The regions and the primary record of a namespace that a protected tenant creates.
+/// The settings and the primary record of a namespace that a protected tenant creates.
 pub(crate) fn of_new_namespace(
     context: &Context<'_>,
     namespace: &NamespaceName,
-) -> Result<Option<(BTreeSet<RegionName>, PrimaryRecord)>, ApiError> {
+) -> Result<Option<(NewNamespaces, PrimaryRecord)>, ApiError> {
     let directory = context.directory();
     let mirror = directory.tenant(namespace.tenant()).and_then(|tenant| tenant.mirror.as_ref());
-    let Some(NewNamespaces { primary, regions }) = mirror.and_then(|mirror| mirror.new_namespaces.as_ref()) else {
-        return Ok(None);
-    };
+    let Some(settings) = mirror.and_then(|mirror| mirror.new_namespaces.as_ref()) else { return Ok(None) };
+    let NewNamespaces { primary, regions, .. } = settings;
     // The tenant may have moved since it was protected.
     let mut counts = BTreeMap::from([(primary, 0_usize)]);
     // A namespace that has lost its standbys does not move with the others.
@@ -108,5 +107,8 @@ pub(crate) fn of_new_namespace(
         auto_failover: super::failover::of_new_namespace(context, namespace, regions)?.map(Box::new),
         ..PrimaryRecord::default()
     };
-    Ok(Some((regions.clone(), record)))
+    let has_copies = settings.has_copies || context.core.all_know_copies(regions.iter());
+    let mut record = if has_copies { record.converted(0) } else { record };
+    record.copies.iter_mut().for_each(|copies| copies.holds_late_messages = settings.holds_late_messages);
+    Ok(Some((settings.clone(), record)))
 }

@@ -22,6 +22,13 @@ struct MirrorBody {
     /// Protects the namespaces that are created later, with this primary region.
     #[serde(default)]
     primary: Option<RegionName>,
+    /// These three apply to the later namespaces. One that is left out stays as it is.
+    #[serde(default)]
+    has_copies: Option<bool>,
+    #[serde(default)]
+    holds_late_messages: Option<bool>,
+    #[serde(default)]
+    geo_durability: Option<tenancy::GeoDurability>,
 }
 
 /// Creates the tenant if it is missing, and shares its quotas and the token revocations with the regions.
@@ -58,7 +65,17 @@ pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
         let mirror = record.mirror.get_or_insert_default();
         mirror.regions.extend(body.regions.clone());
         if let Some(primary) = body.primary.clone() {
-            mirror.new_namespaces = Some(NewNamespaces { primary, regions: body.regions.clone() });
+            let before = mirror.new_namespaces.as_ref();
+            mirror.new_namespaces = Some(NewNamespaces {
+                primary,
+                regions: body.regions.clone(),
+                has_copies: body.has_copies.or(before.map(|own| own.has_copies)).unwrap_or(false),
+                holds_late_messages: body
+                    .holds_late_messages
+                    .or(before.map(|own| own.holds_late_messages))
+                    .unwrap_or(false),
+                geo_durability: body.geo_durability.or(before.and_then(|own| own.geo_durability)),
+            });
         }
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
     })

@@ -35,6 +35,7 @@ impl Broker {
             self.apply_primary(now, namespace);
         }
         self.inventories.announce_soon(now.mono);
+        self.conversions.review_soon(now.mono, &self.core);
     }
 
     /// Called when a namespace has got or lost its mark of lost data (`context::primary` I3).

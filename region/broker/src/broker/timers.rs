@@ -37,6 +37,7 @@ timer_table! {
         NodeAnnouncements,
         ListenerAnnouncements,
         Inventories,
+        Conversions,
         SwitchoverRollback,
         Failover,
         PendingDeletions,
@@ -91,6 +92,7 @@ impl Broker {
             Timer::NodeAnnouncements => self.announcer.next_deadline(),
             Timer::ListenerAnnouncements => self.listeners.next_deadline(&self.core),
             Timer::Inventories => self.inventories.next_deadline(),
+            Timer::Conversions => self.conversions.next_deadline(),
             Timer::SwitchoverRollback => self.primaries.rollback_deadline(),
             Timer::Failover => self.failover.next_deadline(),
             Timer::PendingDeletions => self.deletions.next_deadline(),
@@ -150,6 +152,7 @@ impl Broker {
             }
             Timer::ListenerAnnouncements => self.listeners.on_deadline(now.mono, &mut self.core, &mut self.out),
             Timer::Inventories => self.inventories.on_deadline(now, &mut self.core, &mut self.out),
+            Timer::Conversions => self.conversions.on_deadline(now, &self.core, &mut self.out),
             Timer::SwitchoverRollback => self.primaries.roll_back_overdue(now, &self.core, &mut self.out),
             Timer::Failover => self.with_failover(now, Failover::on_deadline),
             Timer::PendingDeletions => {

@@ -53,7 +53,7 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         own: core.options.node,
         keep_address: core.keep_client_address,
         nodes: primary.map_or_else(|| live_nodes(core), |(_, region)| region.nodes.clone()),
-        has_txn_log: core.log_copies(namespace).is_some(),
+        has_txn_log: core.txn_log_of(namespace).is_some(),
         owners: primary.and_then(|(_, region)| region.owners.get(&namespace.to_string()).cloned()).unwrap_or_default(),
     };
     env.router.out.emit(conn, ClientEvent::Nodes(Box::new(list)));

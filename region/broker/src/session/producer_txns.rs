@@ -40,7 +40,7 @@ fn pass_on(
 ) -> Result<Option<ProducerReply>, BrokerError> {
     let ProducerTxnRequest { request_id, namespace, transactional_id, op } = request;
     let invalid = || (ErrorCode::Invalid, format!("a transactional id has 1 to {TRANSACTIONAL_ID_BYTES_MAX} bytes"));
-    let has_log = env.router.core.log_copies(&namespace).is_some();
+    let has_log = env.router.core.txn_log_of(&namespace).is_some();
     let coordinator = match op {
         ProducerOp::List { coordinator } if !has_ids(coordinator, &namespace, env.router.core) => {
             return Ok(Some(ProducerReply::Ids(Vec::new())));
@@ -74,8 +74,9 @@ fn pass_on(
     let reply_to = ReplyTo { node: env.router.core.options.node, conn: conn.0, request_id };
     // Revisions differ between regions, and a transaction log needs none.
     let revision = (!has_log).then(|| env.router.core.revision());
+    let role = env.txn_role(conn);
     let call =
-        ProducerCall { reply_to, namespace, revision, transactional_id, role: env.txn_role(conn), is_privileged, op };
+        ProducerCall { reply_to, namespace, revision, transactional_id, role, is_privileged, op, handover: None };
     let message = Box::new(TxnMessage::request(coordinator, groups.namespace(), call).ok_or_else(invalid)?);
     let topic = message.topic.clone();
     if is_forwarded {
@@ -90,7 +91,7 @@ fn pass_on(
 fn has_ids(coordinator: u64, namespace: &base::NamespaceName, core: &context::BrokerContext) -> bool {
     match core.log_copies(namespace) {
         Some(_) => coordinator == txn_log::COORDINATOR && core.is_primary_of(namespace),
-        None => coordinator != txn_log::COORDINATOR,
+        None => (coordinator == txn_log::COORDINATOR) == core.txn_log_of(namespace).is_some(),
     }
 }
 

@@ -1,7 +1,9 @@
 //! Tests of protected namespaces whose standbys are exact copies of the primary's logs.
 
+mod conversion;
 mod rejoin;
 mod transactions;
+mod unprotected;
 
 use super::mirror::run;
 use super::primary::{self, change_primary, namespace};

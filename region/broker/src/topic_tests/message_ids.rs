@@ -15,12 +15,12 @@ use wire::pulsar::{
 };
 
 /// One consumer object of a stock client. Across connections it discards ids at or below its cumulative acknowledgement.
-struct Client {
+pub(super) struct Client {
     subscribe: CommandSubscribe,
     region: usize,
-    conn: u64,
+    pub(super) conn: u64,
     discards_up_to: Position,
-    received: Vec<Position>,
+    pub(super) received: Vec<Position>,
 }
 
 impl Client {
@@ -28,7 +28,7 @@ impl Client {
         Self { subscribe, region: EAST, conn, discards_up_to: Position::EARLIEST, received: Vec::new() }
     }
 
-    fn consumer(kind: SubType, replicated: bool) -> Self {
+    pub(super) fn consumer(kind: SubType, replicated: bool) -> Self {
         let subscribe = CommandSubscribe {
             sub_type: kind as i32,
             initial_position: Some(InitialPosition::Earliest as i32),
@@ -39,14 +39,14 @@ impl Client {
     }
 
     /// A reader that starts after `start`, and discards ids up to it as the Go client does.
-    fn reader(start: Position) -> Self {
+    pub(super) fn reader(start: Position) -> Self {
         let subscription = "reader".to_owned();
         let start_message_id = Some(message_id(start));
         let subscribe = CommandSubscribe { subscription, durable: Some(false), start_message_id, ..Default::default() };
         Self { discards_up_to: start, ..Self::new(200, subscribe) }
     }
 
-    fn connect(&mut self, regions: &mut Regions, at: usize) {
+    pub(super) fn connect(&mut self, regions: &mut Regions, at: usize) {
         regions.brokers[self.region].close(self.conn);
         self.region = at;
         self.conn += 1;
@@ -57,12 +57,14 @@ impl Client {
     }
 
     /// What the application gets. A consumer that the broker has closed connects again.
-    fn receive(&mut self, regions: &mut Regions) -> Vec<String> {
+    pub(super) fn receive(&mut self, regions: &mut Regions) -> Vec<String> {
         let mut texts = Vec::new();
         for line in regions.brokers[self.region].lines(self.conn) {
             if let ["message", _, "at", entry, text, ..] = line.split(' ').collect::<Vec<_>>()[..] {
                 let id = position(&regions.brokers[self.region].id(entry.parse().unwrap()));
-                assert!(id.ledger.0 < 1 << 53 && id.entry.0 < 1 << 53, "{id}");
+                let is_of_later_tenure =
+                    link::cursors::decode_id(id).1.ledger.tenure() >= base::Tenure::FIRST_AFTER_MOVE;
+                assert!(is_of_later_tenure || (id.ledger.0 < 1 << 53 && id.entry.0 < 1 << 53), "{id}");
                 if id > self.discards_up_to {
                     self.received.push(id);
                     texts.push(text.to_owned());
@@ -86,7 +88,7 @@ impl Client {
     }
 
     /// Receives, and acknowledges cumulatively all but the last `keep` messages.
-    fn process(&mut self, regions: &mut Regions, keep: usize) -> Vec<String> {
+    pub(super) fn process(&mut self, regions: &mut Regions, keep: usize) -> Vec<String> {
         let texts = self.receive(regions);
         if texts.len() > keep {
             self.ack(regions, AckType::Cumulative, self.received[self.received.len() - 1 - keep]);

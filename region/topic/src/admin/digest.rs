@@ -82,6 +82,7 @@ pub(super) fn respond_digest(
         block_entries: request.block_entries,
         only: request.only,
         copied_from: log.copy_role().map(|role| role.primary),
+        common_end: log.common_end(),
     };
     let mut digest = Digest::resume(request.open);
     let committed = entries.iter().filter(|entry| rules.copied_from.is_some() || !log.is_aborted_everywhere(entry));

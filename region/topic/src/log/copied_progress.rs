@@ -1,12 +1,12 @@
 //! The log's requests for the progress that a primary shares with its standbys (`managed::progress`).
 
-use crate::log::TopicLog;
 use crate::log::copy::PrimaryView;
 use crate::log::requests::{Requester, Ticket};
 use crate::log::state::LogState;
+use crate::log::{TopicLog, conversion};
 use base::{NamespaceName, Now, Position, RegionId};
 use bytes::Bytes;
-use managed::{CursorError, Imported, ProgressImport, RequiredCursor};
+use managed::{CursorError, Imported, ProgressImport, RecordChange, RequiredCursor};
 use subscription::env::SubId;
 use txn::participant::{
     Participant, hides_entries_up_to, is_other_log_key, is_txn_record, open_after, other_log_record,
@@ -45,6 +45,13 @@ impl TopicLog {
         // The aborted entries come first, because the view lets readers pass them.
         if imported.records.iter().any(is_txn_record) {
             self.txns.or_default().follow(&imported.records, &self.ledger);
+        }
+        let is_conversion = |change: &RecordChange| match change {
+            RecordChange::Put { key, .. } => key.starts_with(conversion::PREFIX),
+            RecordChange::Remove { prefix } => prefix.starts_with(conversion::PREFIX),
+        };
+        if imported.records.iter().any(is_conversion) {
+            self.load_conversions();
         }
         if let Some(view) = view {
             self.follow_primary_view(now, view);

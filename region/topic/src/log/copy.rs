@@ -24,6 +24,7 @@ use managed::{CursorError, ProgressRule, ProgressSide, RecordChange, TrimHolder}
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use txn::participant::open_after;
 use wire::region::CopyOffer;
 
 /// Durable cursors of links are named by this prefix and the remote region.
@@ -151,11 +152,40 @@ impl TopicLog {
 
     /// I1
     pub(crate) fn must_reopen_for_role(&self, env: &TopicEnv<'_>) -> bool {
-        self.copy_role() != CopyRole::of(&self.name, &self.settings.remote_regions, env.core)
+        let role = CopyRole::of(&self.name, &self.settings.remote_regions, env.core);
+        self.copy_role() != role.filter(|role| self.copy.is_some() || !self.must_end_own_txns(*role))
+    }
+
+    /// A replica becomes a standby's copy only when this region's coordinators have ended their transactions in it. The committed
+    /// entries are then part of its tail.
+    fn must_end_own_txns(&self, role: CopyRole) -> bool {
+        !role.is_primary && open_after(&self.ledger).is_some() && self.is_replica()
+    }
+
+    /// Whether the log has had a role, at any time.
+    pub(super) fn was_copied(&self) -> bool {
+        let has_record = |key| self.ledger.cursors().owner_record(key).is_some();
+        let mut ledgers = self.ledger.store().record().ledgers_after(base::LedgerId(0));
+        has_record(TENURE_KEY) || has_record(PRIMARY_KEY) || ledgers.any(|ledger| ledger.first.is_some())
+    }
+
+    /// Whether this region has written the log's last entries without a role, at positions that no other region has.
+    pub(crate) fn is_replica(&self) -> bool {
+        let last = self.ledger.chain().last_stored();
+        let begun = self.decode_record::<TenureStart>(TENURE_KEY).map(|start| start.tenure);
+        let copied = self.decode_record::<PrimaryView>(PRIMARY_KEY).map(|view| view.end.ledger.tenure());
+        let is_own = last.ledger.region() == self.state.origin_index.own();
+        match begun.max(copied) {
+            Some(tenure) => is_own && last.ledger.tenure() > tenure,
+            None => is_own || last == Position::EARLIEST || self.ledger.store().record().restored().is_some(),
+        }
     }
 
     /// Called when the log begins to open.
     pub(super) fn take_copy_role(&mut self, env: &TopicEnv<'_>) {
+        if let Some(former) = env.core.former_copies(self.name.namespace()) {
+            self.ledger.context_mut().set_tenure(former.copies.tenure);
+        }
         let Some(role) = CopyRole::of(&self.name, &self.settings.remote_regions, env.core) else { return };
         self.copy = Some(Box::new(LogCopy {
             role,
@@ -170,9 +200,14 @@ impl TopicLog {
     }
 
     /// Called when the managed ledger has opened.
-    pub(super) fn load_copy_state(&mut self) {
+    pub(super) fn load_copy_state(&mut self, env: &TopicEnv<'_>) {
+        self.load_conversions();
+        if self.copy_role().is_some_and(|role| self.must_end_own_txns(role)) {
+            self.copy = None;
+            self.ledger.stop_sharing_progress();
+        }
         let primary = self.decode_record(PRIMARY_KEY);
-        let Some(copy) = &mut self.copy else { return };
+        let Some(copy) = &mut self.copy else { return self.load_common_part(env) };
         copy.primary = primary;
         if !copy.role.is_primary {
             copy.entries.resume(copy.role.primary, self.ledger.chain().last_stored());
@@ -181,6 +216,12 @@ impl TopicLog {
 
     pub(crate) fn primary_view(&self) -> Option<PrimaryView> {
         self.copy.as_ref()?.primary
+    }
+
+    /// In a standby, also a former one: no entry up to here belongs to a transaction whose outcome the log lacks.
+    pub(super) fn decided_in_copy(&self) -> Position {
+        let view = self.decode_record::<PrimaryView>(PRIMARY_KEY);
+        self.written_end().max(view.map_or(Position::EARLIEST, PrimaryView::decided))
     }
 
     /// In a standby: takes the view that an update has brought, or the stored one (I2).
@@ -239,7 +280,8 @@ impl TopicLog {
     }
 
     pub(crate) fn last_truncated(&self) -> Option<Position> {
-        self.record().truncated.as_ref()?.iter().max().copied()
+        let floors = self.record().truncated.as_ref()?.iter().copied();
+        floors.filter(|floor| !self.is_of_other_replica(*floor)).max()
     }
 
     /// Called when the topic becomes ready. Returns false if the start of the tenure cannot be stored.
@@ -254,7 +296,7 @@ impl TopicLog {
         }
 
         let known = self.primary_view().map_or(0, |view| view.end_offset).max(origin_offset::stored_end(self));
-        let mut end = self.state.next_index.max(known);
+        let mut end = self.state.next_index.max(known).max(origin_offset::lowest_own(self, env.core));
         let before: Option<TenureStart> = self.decode_record(TENURE_KEY);
         if before.as_ref().is_none_or(|start| (start.tenure, start.primary) != (role.tenure, role.primary)) {
             let copies = env.core.log_copies(self.name.namespace()).unwrap_or_default();
@@ -264,10 +306,15 @@ impl TopicLog {
             let start = self.next_tenure(role, before, copies);
             let mut changes = vec![put(TENURE_KEY, &start), origin_offset::store_end(end)];
             changes.extend(subscription::log_start::add_gap(&self.ledger, gap));
+            if self.is_replica() {
+                changes.extend(self.conversion_record(env));
+            }
             if self.write_owner_records(Requester::Log, env.now, changes).is_err() {
                 return false;
             }
+            self.load_conversions();
         }
+        self.state.offsets = None; // Only a conversion's map is used from now on.
         if end > self.state.next_index {
             self.skip_to_offset(end);
         }

@@ -12,27 +12,61 @@
 use crate::log::{TopicLog, imported};
 use api::admin_command::StartAt;
 use api::request::{AckedId, AckedIds};
-use base::{LedgerId, Position};
-use link::cursors::{IdRange, OriginLookup, decode_id};
-use managed::CursorId;
+use base::{LedgerId, Position, Tenure};
+use link::cursors::{IdRange, OriginIndex, OriginLookup, decode_id};
+use managed::{Chain, CursorId};
 
 /// Maximum entries that one cumulative acknowledgement of a foreign id covers.
 pub const ENTRIES_MAX: usize = 100_000;
 
+/// The indexes that translate the ids of one other region.
+#[derive(Clone, Copy)]
+struct Translation<'a> {
+    own: &'a OriginIndex,
+    remote: Option<&'a OriginIndex>,
+    /// They describe the positions up to this tenure.
+    last_tenure: Tenure,
+}
+
+impl Translation<'_> {
+    /// Per origin region, the last entry at or before `id` in the issuing region. Always known for that region's own entries.
+    fn remote_floors(self, id: Position) -> Vec<Position> {
+        self.remote.map_or_else(|| vec![id], |remote| remote.floors(id))
+    }
+
+    fn ledgers_from(self, first: LedgerId, chain: &Chain) -> impl Iterator<Item = (LedgerId, i64)> {
+        chain.ledgers_from(first).take_while(move |info| info.ledger.tenure() <= self.last_tenure).map(last_entry)
+    }
+}
+
 impl TopicLog {
-    /// Whether another region issued this id. "Earliest" and "latest" belong to no region. Exact copies have the same ids.
+    /// `None` unless another region's replica issued this id. "Earliest" and "latest" belong to no region, and exact copies have the
+    /// same ids.
+    fn translation(&self, id: Position) -> Option<Translation<'_>> {
+        let region = IdRange::of(id)?.region;
+        let (own, remotes, last_tenure) = match self.conversion_in(id.ledger.tenure()) {
+            Some(conversion) => (&conversion.origin_index, &conversion.remote_indexes, conversion.tenure),
+            None if self.copy.is_some() || id <= self.common_end() => return None,
+            None => (&self.state.origin_index, &*self.state.remote_indexes, Tenure::MAX),
+        };
+        (region != own.own()).then(|| Translation { own, remote: remotes.get(&region), last_tenure })
+    }
+
+    /// A standby that is being converted gets the indexes of its former replica only with the primary's first update.
+    fn may_lack_translation(&self, id: Position) -> bool {
+        let is_own = IdRange::of(id).is_some_and(|range| range.region == self.state.origin_index.own());
+        is_own && self.is_copy_standby() && self.primary_view().is_none() && !self.ledger.chain().contains(id)
+    }
+
     fn is_foreign(&self, id: Position) -> bool {
-        self.copy.is_none() && IdRange::of(id).is_some_and(|range| range.region != self.state.origin_index.own())
+        self.translation(decode_id(id).1).is_some()
     }
 
     /// The entry that an id names, whichever region issued it and in whichever generation.
     pub(crate) fn find_by_id(&self, id: Position) -> OriginLookup {
         let (_, id) = decode_id(id);
-        if self.copy.is_some() {
-            return OriginLookup::At(id);
-        }
-        let remote = self.state.remote_indexes.get(&id.ledger.region());
-        self.state.origin_index.find(remote.and_then(|remote| remote.origin_of(id)).unwrap_or(id))
+        let Some(Translation { own, remote, .. }) = self.translation(id) else { return OriginLookup::At(id) };
+        own.find(remote.and_then(|remote| remote.origin_of(id)).unwrap_or(id))
     }
 
     /// The position of the entry that an id names; its position in the other region if the entry is not found here.
@@ -47,11 +81,6 @@ impl TopicLog {
         ids.iter().map(|id| self.local_position(*id)).collect()
     }
 
-    /// Per origin region, the last entry at or before `id` in the issuing region. Always known for that region's own entries.
-    fn remote_floors(&self, id: Position) -> Vec<Position> {
-        self.state.remote_indexes.get(&id.ledger.region()).map_or_else(|| vec![id], |remote| remote.floors(id))
-    }
-
     /// Translates a start position into local positions.
     pub(crate) fn local_start(&self, start: StartAt) -> StartAt {
         let (start, before) = match start {
@@ -62,18 +91,19 @@ impl TopicLog {
             StartAt::After(id) => (StartAt::After(decode_id(id).1), decode_id(id).1),
             StartAt::Earliest | StartAt::Latest | StartAt::Time(_) => return start,
         };
-        if !self.is_foreign(before) {
-            return start;
-        }
-        let names = &self.state.origin_index;
-        let last = self.ledger.chain().last_confirmed();
+        let Some(translation) = self.translation(before) else { return start };
+        let names = translation.own;
+        let chain = self.ledger.chain();
+        let later = chain.ledgers().find(|info| info.ledger.tenure() > translation.last_tenure);
+        let first_later = later.map(|info| Position::new(info.ledger, 0));
+        let last = first_later.map_or_else(|| chain.last_confirmed(), |first| chain.previous(first));
         let (own, mut floors): (Vec<_>, Vec<_>) =
-            self.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
+            translation.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
         // This region's next entry is not simply the one after its floor: entries of other regions may lie between.
         let after = own.first().copied().unwrap_or(Position::EARLIEST);
-        let next_own = names.first_own_after(after, self.ledger.chain().ledgers_from(after.ledger).map(last_entry));
+        let next_own = names.first_own_after(after, translation.ledgers_from(after.ledger, chain));
         floors.push(next_own.map_or(last, Position::previous));
-        names.first_above(&floors, last).map_or(StartAt::Latest, StartAt::Position) // I1
+        names.first_above(&floors, last).or(first_later).map_or(StartAt::Latest, StartAt::Position) // I1
     }
 
     /// The position of the entry that `start` names, if that is the first one after `mark_delete`. It keeps that id (I3).
@@ -110,17 +140,15 @@ impl TopicLog {
     fn expand_cumulative_ack(&self, last: &AckedId, local: Position, cursor: CursorId) -> Vec<AckedId> {
         let cursor = self.ledger.cursor(cursor);
         let mark_delete = cursor.map_or(Position::EARLIEST, managed::Cursor::mark_delete);
-        let known = self.state.origin_index.floors(mark_delete);
+        let Some(translation) = self.translation(last.position) else { return Vec::new() };
+        let known = translation.own.floors(mark_delete);
         let mut ids = Vec::new();
-        for floor in self.remote_floors(last.position) {
+        for floor in translation.remote_floors(last.position) {
             let region = floor.ledger.region();
             let after = known.iter().find(|known| known.ledger.region() == region).copied();
             let after = after.unwrap_or_else(|| Position::new(LedgerId::compose(region, 0), -1));
-            let places = self.state.origin_index.between(
-                after,
-                floor,
-                self.ledger.chain().ledgers_from(after.ledger).map(last_entry),
-            );
+            let places =
+                translation.own.between(after, floor, translation.ledgers_from(after.ledger, self.ledger.chain()));
             let entries = places
                 .ranges()
                 .flat_map(|(ledger, start, end)| (start..=end).map(move |entry| Position::new(ledger, entry)));
@@ -143,6 +171,7 @@ impl TopicLog {
             StartAt::Position(id) | StartAt::After(id) if !is_foreign && imported::is_original_id(id, self) => {
                 StartAt::Earliest
             }
+            StartAt::Position(id) | StartAt::After(id) if self.may_lack_translation(id) => StartAt::Earliest, // I1
             start => start,
         };
         if let Some(mark) = self.compacted_mark_for(start, is_foreign) {

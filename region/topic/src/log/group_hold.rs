@@ -140,7 +140,7 @@ pub(crate) fn handle_response(
     let known = hold.slowest.flatten();
     let end = log.state.next_index;
     let start = start_offset(&log.ledger, &log.compacted, false).min(end);
-    let local = |&(region, offset): &(Option<RegionId>, u64)| match (region, &log.state.offsets) {
+    let local = |&(region, offset): &(Option<RegionId>, u64)| match (region, log.offset_map()) {
         (None, _) => offset.max(start),
         (Some(region), Some(map)) => map.translate(region, offset, start),
         (Some(_), None) => start,

@@ -86,8 +86,8 @@ impl TopicLog {
     /// The log is open: restore the checkpoint, then replay what came after it.
     pub(crate) fn start_replay(&mut self, checkpoint: Option<Checkpoint>, env: &TopicEnv<'_>) -> ReplayProgress {
         let last = self.ledger.chain().last_stored();
-        let is_cut_off =
-            checkpoint.as_ref().is_some_and(|saved| saved.position > last) && self.tail_state().cut.is_some();
+        let is_cut_off = checkpoint.as_ref().is_some_and(|saved| saved.position > last)
+            && (self.tail_state().cut.is_some() || (self.copy.is_none() && self.was_copied()));
         let checkpoint = checkpoint.filter(|_| !is_cut_off);
         let had_checkpoint = checkpoint.is_some();
         if let Some(checkpoint) = checkpoint {
@@ -99,7 +99,7 @@ impl TopicLog {
                 }
             }
         }
-        self.load_copy_state();
+        self.load_copy_state(env);
         self.state.decide_up_to(self.decided_at_open());
         if self.state.has_idempotent_producers() {
             self.apply_checkpoint_rule(env);
@@ -107,7 +107,8 @@ impl TopicLog {
         let restored = self.ledger.store().record().restored();
         restored.iter().for_each(|restored| self.state.skip_restored(restored, self.ledger.chain()));
         let until = self.ledger.chain().last_confirmed();
-        let is_replicated = !self.settings.remote_regions.is_empty() || self.copy.is_some();
+        let is_replicated =
+            !self.settings.remote_regions.is_empty() || self.copy.is_some() || self.common_end() > Position::EARLIEST;
         let needs_origins = is_replicated && !self.ledger.store().was_stateless(); // I4
         let all = had_checkpoint || needs_origins || self.is_dedup_enabled();
         let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
@@ -129,9 +130,10 @@ impl TopicLog {
     /// The position up to which no entry of another region's transaction is undecided. A new primary inherits the later ones.
     fn decided_at_open(&self) -> Position {
         match self.copy_role() {
-            None => decided_up_to(&self.ledger),
+            None if self.may_have_open_txns_of_primary() => self.decided_in_copy(),
+            None => decided_up_to(&self.ledger).max(self.common_end()),
             Some(role) if role.is_primary => self.covered_end(),
-            Some(_) => self.written_end().max(self.primary_view().map_or(Position::EARLIEST, |view| view.decided())),
+            Some(_) => self.decided_in_copy(),
         }
     }
 
@@ -239,8 +241,14 @@ impl TopicLog {
                 ReplayMode::All => {
                     let track =
                         if self.settings.policies.deduplication_enabled { Track::Producers } else { Track::Nothing };
+                    let is_common = entry.position <= self.common_end();
+                    if is_common {
+                        self.observe_common(&head);
+                    } else if !is_copy || entry.position.ledger.region() == env.core.options.region {
+                        self.state.observe_origin(&entry, &head);
+                    }
                     self.state.observe(&entry, &head, &view, track);
-                    if (is_copy || head.origin.is_some()) && entry.position > decided {
+                    if (is_copy || is_common || head.origin.is_some()) && entry.position > decided {
                         self.state.add_undecided(
                             entry.position,
                             StoredHead::txn_of(&entry.data.head).is_some(),

@@ -245,7 +245,6 @@ impl LogState {
 
     /// Called before the entry changes any other state.
     fn observe_offsets(&mut self, head: &StoredHead, origin_offset: Option<u64>) {
-        self.observe_gap(head.first_index());
         if self.offsets.is_some() || origin_offset.is_some() {
             let own = (self.origin_index.own_region(), Some(head.first_index()));
             let (origin, first) = head.origin.map_or(own, |origin| (origin.region, origin_offset));
@@ -253,16 +252,21 @@ impl LogState {
         }
     }
 
-    /// Applies a replayed entry. `track`: whether producer names are remembered.
-    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView, track: Track) {
-        assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
+    /// Notes where a replayed entry was published, before [`Self::observe`]. An exact copy does not, since its positions are the origin's.
+    pub(crate) fn observe_origin(&mut self, entry: &Entry, head: &StoredHead) {
         self.observe_offsets(head, head.origin.and_then(|_| origin_offset::of_head(&entry.data.head)));
-        self.skip_to(entry, head, view);
         if let Some(origin) = head.origin {
             self.origins.observe(origin);
             self.origin_index.observe(origin.position, entry.position);
             self.received_ms.or_default().insert(origin.region, head.broker_timestamp_ms);
         }
+    }
+
+    /// Applies a replayed entry. `track`: whether producer names are remembered.
+    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView, track: Track) {
+        assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
+        self.observe_gap(head.first_index());
+        self.skip_to(entry, head, view);
         let arrival = self.observe_arrival(entry.position, head, StoredHead::late_origin_of(&entry.data.head));
         self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head, arrival);
         if track == Track::Nothing || !has_pulsar_sequence(view) {
@@ -282,6 +286,7 @@ impl LogState {
     /// Applies an entry that this broker just stored; its head and hints are known from the publish.
     pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredEntry<'_>) {
         assert!(position > self.observed, "LogState I1: {position} after {}", self.observed);
+        self.observe_gap(stored.head.first_index());
         self.observe_offsets(&stored.head, stored.origin_offset);
         self.observed = position;
         self.next_index = stored.head.index + 1;

@@ -57,7 +57,8 @@ impl TopicLog {
 
     /// Whether the entry is aborted in all regions. One of another region is only hidden here.
     pub(crate) fn is_aborted_everywhere(&self, entry: &Entry) -> bool {
-        self.is_aborted(entry.position) && !StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_some())
+        let is_replicated = || StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_some());
+        self.is_aborted(entry.position) && (entry.position <= self.common_end() || !is_replicated())
     }
 
     /// Why the entry at `position` may not be shown, if so.

@@ -43,7 +43,14 @@ impl Topic {
 
     pub(super) fn settle_commits(&mut self, env: &mut TopicEnv<'_>) {
         let is_unused = !self.transactions.is_used() && self.path.log.txns().as_used().is_none();
-        if is_unused || self.path.log.copy_role().is_some() {
+        if is_unused || self.path.log.is_copy_standby() {
+            return;
+        }
+        if self.path.log.is_copy_primary() {
+            // The log may have hidden entries from before its conversion.
+            if !self.path.log.txns().replicated().hidden().is_empty() {
+                self.transactions.commits().copies.settle(&mut self.path, env);
+            }
             return;
         }
         let log = &mut self.path.log;

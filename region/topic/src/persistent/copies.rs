@@ -35,6 +35,15 @@ impl Topic {
         }
     }
 
+    /// A replica may have waited for the end of its transactions before it takes its role.
+    pub(super) fn settle_conversion(&mut self, env: &mut TopicEnv<'_>) {
+        let log = &self.path.log;
+        let is_standby = log.settings().policies.is_protected && !log.settings().is_protected_primary;
+        if is_standby && log.copy_role().is_none() && log.txns().as_used().is_some() {
+            self.reopen_for_role(env);
+        }
+    }
+
     // ---- in the primary ----
 
     /// Runs when the topic has settled.

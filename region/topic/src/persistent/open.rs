@@ -179,6 +179,7 @@ impl Topic {
         }
         env.debug(self.path.log.name(), format_args!("topic loaded"));
         self.path.log.become_ready(env.now);
+        let open_txns_cut = self.path.log.cut_before_open_txns();
         crate::offsets::adoption::restore_end(&mut self.path.log, env.core);
         self.path.log.resume_after_power_loss(env);
         let repair = match self.repair_after_cut(env) {
@@ -212,6 +213,10 @@ impl Topic {
         self.open_txn_log_parts(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         self.open_rejoin(repair, env);
+        if let Some(last) = open_txns_cut {
+            self.path.log.cut_at_close(last);
+            self.begin_close(env);
+        }
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);

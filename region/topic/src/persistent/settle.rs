@@ -96,6 +96,7 @@ impl Topic {
             self.path.publishing.queue.withhold_unconfirmed(&mut self.path.log);
             report_missing_data(&mut self.path, env);
             self.settle_features(env);
+            self.settle_conversion(env);
             let DataPath { log, subs, replication, .. } = &mut self.path;
             replication.replicated.settle_id_claims(log, subs, &replication.links, env);
         }

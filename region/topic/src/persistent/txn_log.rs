@@ -1,11 +1,24 @@
 //! Passes inputs to the components that serve a transaction log (ADR 0065): in the log's own topic, and in those that it coordinates.
 
 use crate::coordinator::CoordinatorInput;
+use crate::log::TopicLog;
 use crate::transactions::recovery::{Recovery, unrecovered_failover};
 use crate::transactions::redo::RedoRecords;
 use crate::{Topic, TopicEnv};
+use api::commit_log::CommitSignal;
 use api::txn::{Signal, TxnMessage};
 use api::txn_log::{LogSignal, Pass};
+use base::TxnId;
+
+/// Responds to a coordinator that began to record a commit before the conversion. No standby needs that record.
+fn skip_commit_log(txn: TxnId, request: &CommitSignal, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    let response = match request {
+        CommitSignal::Describe => CommitSignal::Described(api::commit_log::Part::default()),
+        CommitSignal::Record(_) => CommitSignal::Recorded,
+        _ => return,
+    };
+    crate::transactions::send(txn, response.into(), log, env);
+}
 
 impl Topic {
     /// Called when the topic becomes ready.
@@ -28,7 +41,9 @@ impl Topic {
 
         // The sender repeats its message, to this region or to the next primary.
         let log = &mut self.path.log;
-        if log.copy_role().is_some() && (log.awaits_commits() || !log.may_change(env.core)) {
+        // A switchover waits for the transactions from before the conversion, because no other region could end them.
+        let is_earlier = message.log.is_none() && log.is_copy_primary();
+        if log.copy_role().is_some() && (log.awaits_commits() || !(is_earlier || log.may_change(env.core))) {
             return;
         }
         if let Some(namespace) = &message.log {
@@ -38,6 +53,7 @@ impl Topic {
             Signal::End(outcome) if log.name().is_group_coordinator() => {
                 self.groups.end_txn(message.txn, outcome, log, env);
             }
+            Signal::Commit(signal) if log.copy_role().is_some() => skip_commit_log(message.txn, &signal, log, env),
             Signal::Commit(signal) => self.handle_commit_signal(message.txn, message.topic, *signal, env),
             _ => self.transactions.handle_message(message, &mut self.path, env),
         }

@@ -122,8 +122,8 @@ impl Conflicts {
     }
 
     /// For each message, `None` if it has no key that matters, and otherwise whether that has a newer value.
-    pub(super) fn superseded(&self, entry: &TailEntry, cost: &mut usize) -> Vec<Option<bool>> {
-        let is_superseded = |key: String| self.latest.get(&key).is_some_and(|latest| *latest > entry.origin.position);
+    pub(super) fn superseded(&self, entry: &TailEntry, place: Position, cost: &mut usize) -> Vec<Option<bool>> {
+        let is_superseded = |key: String| self.latest.get(&key).is_some_and(|latest| *latest > place);
         self.keys(&entry.data, cost).into_iter().map(|key| key.map(is_superseded)).collect()
     }
 }

@@ -59,6 +59,8 @@ struct Running {
     stage: Stage,
     /// The messages before this index were appended before the log was watched (I2).
     unwatched_end: u64,
+    /// The earliest place of an entry that the log lacks.
+    first_missing: Position,
     /// For the entries that are judged.
     holds: Vec<Option<HoldReason>>,
     /// The original positions of those that are appended. A set has an entry twice if two failovers have found it.
@@ -84,7 +86,8 @@ impl Publisher {
             }
             return;
         }
-        if !path.log.is_copy_primary() {
+        // A log that is no copy any more publishes its own tail.
+        if !path.log.is_copy_primary() && (path.log.is_copy_standby() || sender != Sender::Local) {
             return;
         }
         let settings = path.log.settings();
@@ -97,6 +100,7 @@ impl Publisher {
             conflicts,
             stage: Stage::Watching(0),
             unwatched_end: path.publishing.queue.next_index,
+            first_missing: Position::LATEST,
             holds: Vec::new(),
             appended: BTreeSet::new(),
             reading: None,
@@ -158,7 +162,7 @@ impl Running {
 
             let log = &mut path.log;
             match self.stage {
-                Stage::Watching(count) => self.watch(count, &mut cost),
+                Stage::Watching(count) => self.watch(count, log, &mut cost),
                 Stage::Reading(after) if self.conflicts.needs_more() && after < log.chain().last_confirmed() => {
                     match read_from(after.next(), log, env.now) {
                         Ok(result) => self.handle_read(result, log, env),
@@ -204,14 +208,16 @@ impl Running {
         }
     }
 
-    fn watch(&mut self, count: usize, cost: &mut usize) {
-        if let Some(entry) = self.request.entries.get(count) {
-            self.conflicts.watch(entry, cost);
-            self.stage = Stage::Watching(count + 1);
+    fn watch(&mut self, count: usize, log: &TopicLog, cost: &mut usize) {
+        let Some(entry) = self.request.entries.get(count) else {
+            self.stage = Stage::Reading(self.first_missing);
             return;
+        };
+        if !is_shown_in_place(entry, log) {
+            self.conflicts.watch(entry, cost);
+            self.first_missing = self.first_missing.min(place_of(entry, log));
         }
-        let first = self.request.entries.iter().map(|entry| entry.origin.position).min();
-        self.stage = Stage::Reading(first.unwrap_or(Position::LATEST));
+        self.stage = Stage::Watching(count + 1);
     }
 
     fn handle_read(&mut self, result: Result<Vec<Entry>, ReadFailed>, log: &TopicLog, env: &mut TopicEnv<'_>) {
@@ -236,7 +242,7 @@ impl Running {
     ) -> Result<Option<HoldReason>, String> {
         let entry = &self.request.entries[self.holds.len()];
         let log = &mut path.log;
-        let superseded = self.conflicts.superseded(entry, cost);
+        let superseded = self.conflicts.superseded(entry, place_of(entry, log), cost);
         if log.state().late.contains(entry.origin.position) || self.appended.contains(&entry.origin.position) {
             // The other messages of a batch stay held when only some were published.
             return Ok(superseded.contains(&Some(true)).then_some(HoldReason::Superseded)); // I1
@@ -249,7 +255,7 @@ impl Running {
         }
 
         // Compaction may have removed the tombstone of a key. Only an operator can accept that risk.
-        let is_uncertain = !self.request.is_forced && log.chain().dropped_up_to() > entry.origin.position;
+        let is_uncertain = !self.request.is_forced && log.chain().dropped_up_to() > place_of(entry, log);
         if is_uncertain && superseded.iter().any(Option::is_some) {
             return Ok(Some(HoldReason::Superseded));
         }
@@ -278,7 +284,7 @@ impl Running {
         }
         let copies = env.core.log_copies(log.name().namespace()).unwrap_or_default();
         let original = entry.origin.position;
-        let is_unknown = self.conflicts.has_producer(entry) && log.chain().dropped_up_to() > original;
+        let is_unknown = self.conflicts.has_producer(entry) && log.chain().dropped_up_to() > place_of(entry, log);
         let reasons = [
             (copies.is_lossless_since(original.ledger.tenure()), HoldReason::Unconfirmed),
             (copies.holds_late_messages, HoldReason::Policy),
@@ -289,13 +295,19 @@ impl Running {
     }
 }
 
-/// Whether the log has the entry at its original position, as part of a message that consumers get.
+/// The position after which the log's entries are newer than this one. Any may be newer than one of a replica from before the conversion.
+fn place_of(entry: &TailEntry, log: &TopicLog) -> Position {
+    if log.is_of_other_replica(entry.origin.position) { Position::EARLIEST } else { entry.origin.position }
+}
+
+/// Whether the log has the entry at its original position, as part of a message that consumers get, or has it from a replica.
 fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
     let position = entry.origin.position;
     if entry.is_in_txn {
         return log.chain().contains(position) && !log.is_aborted(position);
     }
-    log.tenure_ends().into_iter().any(|end| has_same_writer(end, entry.message_end) && entry.message_end <= end)
+    let has_end = |end: Position| has_same_writer(end, entry.message_end) && entry.message_end <= end;
+    log.tenure_ends().into_iter().any(has_end) || log.had_received(position)
 }
 
 /// With the mark of a late message, unless it has that or cannot get it.

@@ -107,7 +107,7 @@ impl Sending {
         base::earliest(repeated.next_deadline(), give_up_at)
     }
 
-    pub(super) fn complete(&mut self, done: Completion) {
+    pub(super) fn complete(&mut self, done: Completion, log: &TopicLog) {
         let ticket = done.ticket();
         let Completion::Attachment { result, .. } = done else { return };
         if self.writer.awaits(ticket) {
@@ -117,13 +117,13 @@ impl Sending {
             return;
         }
         self.stage = match result {
-            Ok(AttachmentResponse::Read { entries, .. }) => self.take_entries(entries),
+            Ok(AttachmentResponse::Read { entries, .. }) => self.take_entries(entries, log),
             Ok(_) => Stage::Ended(Ok(())),
             Err(error) => Stage::Ended(Err(error.to_string())),
         };
     }
 
-    fn take_entries(&mut self, entries: Vec<EntryData>) -> Stage {
+    fn take_entries(&mut self, entries: Vec<EntryData>, log: &TopicLog) -> Stage {
         self.next_entry += entries.len() as u64;
         for EntryData { head, body, .. } in entries {
             let Some(entry) = TailEntry::decode(head, body) else {
@@ -136,6 +136,9 @@ impl Sending {
                 (Some((_, LateOp::Drop(reason))), _) if is_selected(reason) => self.removed += entry.messages(),
                 (Some((_, LateOp::Publish(reason))), _) if is_selected(reason) => self.add_to_batch(entry),
                 (_, Some(reason)) if entry.is_judged => self.keep(entry, reason),
+                _ if is_of_primary(entry.origin.position, log) => {
+                    self.published_up_to = self.published_up_to.max(entry.origin.position);
+                }
                 _ => self.add_to_batch(entry),
             }
         }
@@ -230,7 +233,7 @@ impl Sending {
 
     fn ask(&mut self, path: &mut DataPath, publisher: &mut Publisher, env: &mut TopicEnv<'_>) {
         let Stage::Asking { request, repeated } = &mut self.stage else { return };
-        if !path.log.is_copy_primary() {
+        if path.log.is_copy_standby() {
             repeated.send_if_due(|| request.encode(), path, env);
         } else if publisher.is_idle() {
             publisher.begin(Sender::Local, request.clone(), path);
@@ -252,6 +255,12 @@ impl Sending {
             ));
         }
     }
+}
+
+/// Whether the current primary has written the entry in its current tenure. A replica that is being converted has mostly such entries.
+fn is_of_primary(original: Position, log: &TopicLog) -> bool {
+    let writer = (original.ledger.tenure(), original.ledger.region());
+    log.copy_role().is_some_and(|role| !role.is_primary && (role.tenure, role.primary) == writer)
 }
 
 /// The primary's progress replaces them only once it has judged the tail.

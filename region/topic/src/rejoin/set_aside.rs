@@ -39,6 +39,8 @@ pub(super) struct Plan {
     pub(super) cut: Option<Position>,
     /// The primary may have aborted the entries of transactions after this position.
     pub(super) window: Option<Position>,
+    /// The log is from before the conversion. It has other regions' entries only if they are committed, and no open transaction.
+    pub(super) is_replica: bool,
 }
 
 /// False for the state of coordinators, functions and services. The new primary has continued from what it had of them.
@@ -198,6 +200,7 @@ impl SetAside {
         let txn = StoredHead::txn_of(&data.head);
         let mut hold = match txn {
             _ if log.is_aborted(position) => return None,
+            Some(_) if is_after_cut && self.plan.is_replica => None,
             Some(_) if !is_after_cut && self.plan.window.is_none_or(|after| position <= after) => return None,
             Some(txn) => match log.late_txn(txn) {
                 Some(has_input) => has_input.then_some(HoldReason::Input),
@@ -211,7 +214,10 @@ impl SetAside {
         // A range must not reach into an earlier tenure, whose later entries may be another region's tail.
         let previous = if has_same_writer(self.previous, position) { self.previous } else { position.previous() };
         let earlier = StoredHead::late_origin_of(&data.head);
-        let origin = earlier.unwrap_or(LateOrigin { previous, position });
+        let replicated = StoredHead::decode(&data.head).ok().and_then(|head| head.origin);
+        let replicated =
+            replicated.map(|origin| LateOrigin { previous: origin.position.previous(), position: origin.position });
+        let origin = earlier.or(replicated).unwrap_or(LateOrigin { previous, position });
 
         let mut message_end = origin.position;
         if let Some(chunk) = chunk.filter(|_| txn.is_none()) {
@@ -227,7 +233,14 @@ impl SetAside {
             message_end = last.unwrap_or(Position::LATEST);
             hold = (last.is_none() || !self.begun.contains(&chunk.uuid)).then_some(HoldReason::Incomplete);
         }
-        Some(TailEntry { origin, message_end, is_in_txn: txn.is_some(), is_judged: false, hold, data })
+        Some(TailEntry {
+            origin,
+            message_end,
+            is_in_txn: txn.is_some() && !self.plan.is_replica,
+            is_judged: false,
+            hold,
+            data,
+        })
     }
 
     /// Begins again if there were chunks, and further back if a message lacks its first ones.

@@ -58,6 +58,9 @@ pub(crate) const WITHHELD: &str = "link.withheld";
 /// Link cursor property: the incarnation of the region's replica. The sender knows it only once it has sent an entry.
 pub(crate) const REPLICA: &str = "link.replica";
 
+/// Link cursor property: set if the region is an exact copy.
+const FOR_COPY: &str = "link.copy";
+
 /// A link to one remote region. It sends only entries that were published here (I2).
 pub struct OutLink {
     pub(crate) cursor: CursorId,
@@ -166,7 +169,9 @@ impl Links {
             Some((RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok()?, id))
         };
         for (region, cursor) in log.ledger().cursors().iter().filter_map(of_link).collect::<Vec<_>>() {
-            if log.is_copy_standby() {
+            // What a replica has confirmed says nothing about an exact copy, nor the other way round. A new link replaces that one.
+            let is_for_copy = log.ledger().cursor(cursor).is_some_and(|own| own.properties().contains_key(FOR_COPY));
+            if log.is_copy_standby() || is_for_copy != log.is_copy_primary() {
                 log.delete_own_cursor(now, cursor);
             } else {
                 self.out.insert(region, OutLink::new(cursor, None));
@@ -276,7 +281,7 @@ impl Links {
         let start = log.chain().previous(log.chain().first());
         let name = format!("{CURSOR_PREFIX}{region}");
         let is_catching_up = log.chain().entries() > 0 || values::can_copy(log);
-        let properties = catching_up_property(is_catching_up).into_iter().chain(values::new_properties(log)).collect();
+        let properties = first_properties(is_catching_up, log);
         let (cursor, ctx) = log.create_cursor(Requester::Link, env.now, &name, start, properties);
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
     }
@@ -285,7 +290,7 @@ impl Links {
     pub(crate) fn begin_again(&mut self, region: &RegionName, log: &mut TopicLog, env: &TopicEnv<'_>) {
         let Some(link) = self.out.get_mut(region) else { return };
         log.move_link_cursor(env.now, region, link.cursor, log.chain().previous(log.chain().first()), Position::LATEST);
-        let properties = catching_up_property(true).into_iter().chain(values::new_properties(log)).collect();
+        let properties = first_properties(true, log);
         let ctx = log.set_cursor_properties(Requester::Link, env.now, link.cursor, properties);
         *link = OutLink { is_catching_up: true, ..OutLink::new(link.cursor, Some(ctx)) };
     }
@@ -343,7 +348,7 @@ impl Links {
 
         let has_copied = resume.mark_delete >= log.chain().dropped_up_to();
         let of_values = values::properties(cursor, link.copying, has_copied);
-        let properties = link.properties(&resume).into_iter().chain(of_values).collect();
+        let properties = link.properties(&resume).into_iter().chain(of_values).chain(copy_property(log)).collect();
         // A position in the compacted log is before the cursor.
         let to = if link.copying.is_some() { resume.mark_delete.max(cursor.mark_delete()) } else { resume.mark_delete };
         if has_copied {
@@ -435,6 +440,16 @@ const CAUGHT_UP_MS: u64 = 1_000;
 /// The cursor property of a link that is catching up.
 pub(crate) fn catching_up_property(is_catching_up: bool) -> Option<(String, String)> {
     is_catching_up.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
+}
+
+fn copy_property(log: &TopicLog) -> Option<(String, String)> {
+    log.is_copy_primary().then(|| (FOR_COPY.to_owned(), "1".to_owned()))
+}
+
+/// The cursor properties of a link that starts at the beginning of the log.
+fn first_properties(is_catching_up: bool, log: &TopicLog) -> BTreeMap<String, String> {
+    let of_values = values::new_properties(log);
+    catching_up_property(is_catching_up).into_iter().chain(of_values).chain(copy_property(log)).collect()
 }
 
 impl OutLink {

@@ -93,7 +93,10 @@ fn unsynced_subscriptions(path: &DataPath, env: &TopicEnv<'_>) -> u64 {
         .iter()
         .filter(matters)
         .map(|region| match log.is_copy_primary() {
-            true => u64::from(!replication.copies.0.standbys.is_confirmed_by(region, log) || !log.txns().is_settled()),
+            true => {
+                let has_local_txns = !log.txns().is_settled() || log.txns().has_open_without_log();
+                u64::from(has_local_txns || !replication.copies.0.standbys.is_confirmed_by(region, log))
+            }
             false => replication.replicated.unsynced_to(region, subs),
         })
         .sum()

@@ -120,7 +120,10 @@ impl State {
         let links = &path.replication.links;
         let replicated = log.txns().replicated();
         self.requested.retain(|origin| replicated.has_hidden(*origin));
-        let is_due = |origin: RegionId| self.requested.contains(&origin) || links.is_receiving_from(origin, env.core);
+        // After a conversion, their region never opens such a link.
+        let is_due = |origin: RegionId| {
+            log.is_copy_primary() || self.requested.contains(&origin) || links.is_receiving_from(origin, env.core)
+        };
         // While entries are being hidden, a page could pass some that are hidden later.
         let is_hiding = may_hide(log, env.core);
         let due = replicated.hidden().iter().find(|(origin, ..)| !is_hiding && is_due(*origin));

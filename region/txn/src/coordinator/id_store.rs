@@ -5,7 +5,7 @@
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::Outcome;
-use base::{Mono, NamespaceName, Tenure};
+use base::{Mono, NamespaceName, NodeId, Tenure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,8 +15,7 @@ use tenancy::accounts::{Accounts, Charge, Growth, MemoryKind};
 const IDS: &str = "i";
 pub(super) const NAMESPACE_IDS_MAX: usize = if cfg!(test) { 8 } else { 5_000 };
 const IDS_MAX: usize = if cfg!(test) { 12 } else { 50_000 };
-/// Kafka's default: seven days.
-pub(super) const EXPIRY_MS: u64 = 7 * 24 * 3_600_000;
+pub(super) const EXPIRY_MS: u64 = api::producer_txn::ID_EXPIRY_MS;
 const EXPIRED_AT_ONCE_MAX: usize = 16;
 /// Roughly the size of a row without its id, and how many times larger its memory is.
 const ROW_BYTES: usize = 200;
@@ -46,9 +45,12 @@ pub(super) struct IdRow {
     /// Only in a transaction log: the tenure in which its producer was initialized.
     #[serde(default, skip_serializing_if = "super::rows::is_first_tenure")]
     pub tenure: Tenure,
-    /// The connection of this node that began the transaction explicitly.
+    /// Only in a region's coordinator: a transaction log has got this row, and may have raised the epoch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_handed_over: bool,
+    /// The node and its connection that began the transaction explicitly.
     #[serde(skip)]
-    pub begun_on: Option<u64>,
+    pub begun_on: Option<(NodeId, u64)>,
 }
 
 impl IdRow {

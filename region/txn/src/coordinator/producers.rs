@@ -13,13 +13,16 @@
 //!
 //! **Tests**  `producers/tests.rs`.
 
+mod handover;
 #[cfg(test)]
 mod tests;
 
 use super::id_store::{IdRow, IdStore, Key, NAMESPACE_IDS_MAX, Phase};
 use super::{Call, Coordinator, Effect, Member, Requester, check_timeout, rows};
 use api::event::{BrokerError, ErrorCode};
-use api::producer_txn::{ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, TransactionalIdInfo};
+use api::producer_txn::{
+    ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, ReplyTo, TransactionalIdInfo,
+};
 use api::txn::{COORDINATORS, Outcome};
 use base::{NamespaceName, Now};
 use std::collections::BTreeMap;
@@ -120,7 +123,10 @@ impl Producers {
             self.remove(&keys, coordinator); // I5
         }
         self.ids.expire(now.wall_ms, |row| !coordinator.unfinished.contains_key(&row.txn), &mut coordinator.table);
-        let key = (call.namespace.clone(), call.transactional_id.as_str().into());
+        let key = key_of(call);
+        if let Err(error) = self.adopt(call, coordinator) {
+            return Some(Err(error));
+        }
         let mut request = Request { call, key, ids: &mut self.ids, coordinator, now };
         let result = match &call.op {
             ProducerOp::Init { timeout_ms, current } => request.init(*timeout_ms, *current),
@@ -142,6 +148,17 @@ impl Producers {
         }
         None
     }
+}
+
+fn key_of(call: &ProducerCall) -> Key {
+    (call.namespace.clone(), call.transactional_id.as_str().into())
+}
+
+fn make_room(ids: &mut IdStore, namespace: &NamespaceName, coordinator: &mut Coordinator) -> Result<(), BrokerError> {
+    let Coordinator { unfinished, table, own_log, .. } = coordinator;
+    // A transaction log stands for all coordinators of a region.
+    let ids_max = NAMESPACE_IDS_MAX * if own_log.is_some() { COORDINATORS } else { 1 };
+    ids.make_room((namespace, ids_max), |row| !unfinished.contains_key(&row.txn), table)
 }
 
 fn abort(row: &IdRow, coordinator: &mut Coordinator) {
@@ -240,10 +257,7 @@ impl Request<'_> {
         match (&old, by) {
             (None, _) => {
                 self.ids.check_quota(&self.key.0, self.now.mono)?;
-                let Coordinator { unfinished, table, own_log, .. } = &mut *self.coordinator;
-                // A transaction log stands for all coordinators of a region.
-                let ids_max = NAMESPACE_IDS_MAX * if own_log.is_some() { COORDINATORS } else { 1 };
-                self.ids.make_room((&self.key.0, ids_max), |row| !unfinished.contains_key(&row.txn), table)?;
+                make_room(self.ids, &self.key.0, self.coordinator)?;
             }
             (Some(old), _) if self.is_lost(old) => (),
             (Some(old), Some(current)) if current != old.producer => match old.phase {
@@ -254,13 +268,27 @@ impl Request<'_> {
             },
             (Some(_), _) => (),
         }
-        let producer = self.next_epoch(old.as_ref().filter(|old| !self.is_lost(old)).map(|old| old.producer));
+        // The transaction log of an earlier protection may have continued in another region (`handover` I3).
+        let first_tenure = self.coordinator.own_log.as_ref().map(|own| own.copies.first_tenure).unwrap_or_default();
+        let continued = old.as_ref().filter(|old| !self.is_lost(old) && old.tenure >= first_tenure);
+        let producer = self.next_epoch(continued.map(|old| old.producer));
         let owner = self.call.role.clone();
         let phase = Phase::Initialized { by };
         let txn = old.map_or(0, |old| old.txn);
         let revision = self.call.revision;
         let tenure = self.coordinator.tenure();
-        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, revision, tenure, begun_on: None })
+        self.conclude(IdRow {
+            producer,
+            owner,
+            timeout_ms,
+            phase,
+            txn,
+            used_ms: 0,
+            revision,
+            tenure,
+            is_handed_over: false,
+            begun_on: None,
+        })
     }
 
     fn add(&mut self, producer: ProducerEpoch, members: &[Member], is_implicit: bool) -> Result<(), BrokerError> {
@@ -272,7 +300,7 @@ impl Request<'_> {
             return Err(self.error(ErrorCode::TooMany, "is still ending its previous transaction: try again")); // I1
         } else {
             let (txn, _) = self.coordinator.create(self.call.role.clone(), Some(producer), row.timeout_ms, self.now)?;
-            let begun_on = (!is_implicit).then_some(self.call.reply_to.conn);
+            let begun_on = (!is_implicit).then_some((self.call.reply_to.node, self.call.reply_to.conn));
             row = IdRow { phase: Phase::Begun, txn: txn.sequence, used_ms: self.now.wall_ms, begun_on, ..row };
             self.store(row.clone());
         }
@@ -295,8 +323,10 @@ impl Request<'_> {
             }
             _ => self.check_epoch(&row, producer)?,
         }
+        let ReplyTo { node, conn, .. } = self.call.reply_to;
+        let is_older = row.begun_on.is_some_and(|begun_on| begun_on.0 == node && begun_on.1 > conn);
         match (row.phase, outcome) {
-            (Phase::Begun, _) if !bumps_epoch && row.begun_on > Some(self.call.reply_to.conn) => {
+            (Phase::Begun, _) if !bumps_epoch && is_older => {
                 return Err(self.error(ErrorCode::TxnConflict, "began its transaction on a newer connection")); // I4
             }
             (Phase::Begun, Outcome::Commit) => self.check_open(&row)?,

@@ -52,6 +52,11 @@ impl Participant {
         self.logs.insert(txn, log);
     }
 
+    /// Whether a region's coordinator has an open transaction here, without a transaction log.
+    pub fn has_open_without_log(&self) -> bool {
+        self.open.keys().any(|txn| !self.logs.contains_key(txn))
+    }
+
     /// The transaction log that gets the next reply. It is forgotten unless the transaction is open.
     pub fn take_log(&mut self, txn: TxnId) -> Option<NamespaceName> {
         if self.open.contains_key(&txn) { self.logs.get(&txn).cloned() } else { self.logs.remove(&txn) }

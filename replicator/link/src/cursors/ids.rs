@@ -5,13 +5,14 @@
 //! over a consumer picks a generation whose ids sort above all that the topic's consumers may have seen ([`IdClaim`]).
 //!
 //! **Invariants**
-//! - I1  an id decodes to its generation and position without any state, and both of its numbers are below 2^53.
+//! - I1  an id decodes to its generation and position without any state. In tenure 0, both of its numbers are below 2^53.
 //! - I2  ids sort by generation first, and like their positions within one generation.
 //! - I3  a claim never decreases, and claims merge to the same value in any order.
+//! - I4  the ids of a later tenure's positions have the number of the next tenure, and a mark in the entry id.
 //!
 //! **Out of scope**  Sending claims to other regions (`announce`); which subscriptions use them, and storing them (`broker`).
 
-use base::{LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
+use base::{LEDGER_COUNTER_BITS, LedgerId, Position, RegionId, Tenure};
 use serde::{Deserialize, Serialize};
 
 /// Bits of a ledger id: the region number and the counter.
@@ -26,6 +27,8 @@ const MOVED_BITS: u32 = SAFE_BITS - ENTRY_BITS;
 const KEPT_BITS: u32 = LEDGER_BITS - MOVED_BITS;
 /// The highest generation that fits: about 65 million.
 pub(crate) const GENERATION_MAX: u32 = (1 << (SAFE_BITS - KEPT_BITS)) - (1 << MOVED_BITS);
+/// Set in the entry id of a later tenure's encoded position (I4).
+const TENURE_MARK: i64 = 1 << SAFE_BITS;
 /// Generations skipped per failover, to pass the claims that the lost region made and could not announce.
 const FAILOVER_SKIP: u32 = 256;
 /// Failovers that one claim accounts for. With [`FAILOVER_SKIP`] it bounds how far one request can raise a claim.
@@ -37,7 +40,9 @@ fn low_bits(value: u64, bits: u32) -> u64 {
 
 /// Whether a region can have assigned this position. "Earliest" and "latest" are no such positions.
 fn is_assigned(position: Position) -> bool {
-    position.ledger.0 >> LEDGER_BITS == 0 && position.ledger.region().0 != 0
+    let tenure = position.ledger.0 >> LEDGER_BITS;
+    let later = u64::from(Tenure::FIRST_AFTER_MOVE.0)..u64::from(Tenure::MAX.0);
+    (tenure == 0 || later.contains(&tenure)) && position.ledger.region().0 != 0
 }
 
 /// The id of a position in a generation.
@@ -46,19 +51,26 @@ fn encode_id(generation: u32, position: Position) -> Position {
         return position;
     }
     let Ok(entry) = u32::try_from(position.entry.0.saturating_add(1)) else { return position };
-    let ledger = (1 << LEDGER_BITS) + (u64::from(generation - 1) << KEPT_BITS | position.ledger.0 >> MOVED_BITS);
-    let entry = low_bits(position.ledger.0, MOVED_BITS) << ENTRY_BITS | u64::from(entry);
-    Position::new(LedgerId(ledger), entry.cast_signed())
+    let tenure = position.ledger.0 >> LEDGER_BITS;
+    let address = low_bits(position.ledger.0, LEDGER_BITS);
+    // Only tenure 0 is followed by unused numbers.
+    let (generation, mark) = if tenure == 0 { (generation, 0) } else { (generation.min(1 << MOVED_BITS), TENURE_MARK) };
+    let ledger = ((tenure + 1) << LEDGER_BITS) + (u64::from(generation - 1) << KEPT_BITS | address >> MOVED_BITS);
+    let entry = low_bits(address, MOVED_BITS) << ENTRY_BITS | u64::from(entry);
+    Position::new(LedgerId(ledger), entry.cast_signed() | mark)
 }
 
 /// The generation of an id, and the position that it names in the region that gave it out (I1).
 pub fn decode_id(id: Position) -> (u32, Position) {
-    if !(1 << LEDGER_BITS..1 << SAFE_BITS).contains(&id.ledger.0) {
-        return (0, id);
-    }
-    let high = id.ledger.0 - (1 << LEDGER_BITS);
-    let low = id.entry.0.clamp(0, (1 << SAFE_BITS) - 1).cast_unsigned();
-    let ledger = LedgerId(low_bits(high, KEPT_BITS) << MOVED_BITS | low >> ENTRY_BITS);
+    let is_marked = (TENURE_MARK..2 * TENURE_MARK).contains(&id.entry.0);
+    let (tenure, entry) = match id.ledger.0 {
+        ledger if (1 << LEDGER_BITS..1 << SAFE_BITS).contains(&ledger) => (0, id.entry.0),
+        ledger if is_marked && ledger >= 1 << SAFE_BITS => ((ledger >> LEDGER_BITS) - 1, id.entry.0 - TENURE_MARK), // I4
+        _ => return (0, id),
+    };
+    let high = id.ledger.0 - ((tenure + 1) << LEDGER_BITS);
+    let low = entry.clamp(0, (1 << SAFE_BITS) - 1).cast_unsigned();
+    let ledger = LedgerId(tenure << LEDGER_BITS | low_bits(high, KEPT_BITS) << MOVED_BITS | low >> ENTRY_BITS);
     let generation = u32::try_from(high >> KEPT_BITS).map_or(GENERATION_MAX, |before| before + 1);
     (generation, Position::new(ledger, low_bits(low, ENTRY_BITS).cast_signed() - 1))
 }
@@ -119,6 +131,8 @@ impl IdClaim {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IdMapping {
     pub generation: u32,
+    /// The generation does not apply to the positions from this tenure on, which are the same in every region.
+    pub plain_from: Option<Tenure>,
     /// The entry at which a seek or a reader started, and the id by which the client named it.
     start: Option<(Position, Position)>,
 }
@@ -130,6 +144,7 @@ impl IdMapping {
     pub fn id_of(&self, position: Position) -> Position {
         match self.start {
             Some((start, id)) if start == position => id,
+            _ if self.plain_from.is_some_and(|tenure| position.ledger.tenure() >= tenure) => position,
             _ => encode_id(self.generation, position),
         }
     }

@@ -10,11 +10,13 @@
 
 use crate::boot_error::{BootError, io_error};
 use crate::config::ConfigError;
+use meta::MetaHandle;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use std::time::Duration;
 use std::{fs, io};
 
 const FILE: &str = "format.json";
@@ -26,6 +28,9 @@ pub(super) const LABELLED_DISKS: u32 = 10;
 const WRITE_CACHING: u32 = 17;
 /// The format of a node whose region has had a journal in the object store.
 pub(super) const JOURNALS: u32 = 18;
+/// The format of a node whose region has had a namespace with exact copies.
+const EXACT_COPIES: u32 = 21;
+const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT_REQUIRED: u32 = 3;
@@ -119,6 +124,34 @@ pub(super) fn roles_hook(data: &Path) -> crate::watch::RolesHook {
             tracing::warn!("{error}; do not start a version without node roles on this data directory");
         }
     })
+}
+
+/// Keeps older versions off this directory once a namespace has had exact copies. They would misread the positions of its logs.
+pub(super) async fn watch_for_copies(meta: MetaHandle, data: PathBuf) {
+    while !await_copies(&meta).await {
+        tokio::time::sleep(WATCH_RETRY_DELAY).await;
+    }
+    if let Err(error) = tokio::task::block_in_place(|| require(&data, EXACT_COPIES)) {
+        tracing::warn!("{error}; do not start a version without exact copies on this data directory");
+    }
+}
+
+/// False if the watch has ended first.
+async fn await_copies(meta: &MetaHandle) -> bool {
+    let has_copies = |value: &[u8]| {
+        let record = serde_json::from_slice::<tenancy::PrimaryRecord>(value);
+        record.is_ok_and(|record| record.copies.is_some() || record.former_copies.is_some())
+    };
+    let Ok(mut watch) = meta.watch(&[tenancy::keys::PRIMARIES]).await else { return false };
+    if std::mem::take(&mut watch.items).into_iter().any(|(_, found)| has_copies(&found.value)) {
+        return true;
+    }
+    while let Ok(events) = watch.events.next().await {
+        if events.iter().filter_map(|event| event.value.as_deref()).any(has_copies) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Replaces the file atomically and durably, by way of `draft`.

@@ -44,6 +44,7 @@ pub(super) fn broker_options(
         keep_alive: Duration::from_secs(config.keep_alive_s),
         ordered_negative_ack: config.ordered_negative_ack,
         load_backlogs: config.load_backlogs,
+        convert_bytes_max: Some(config.replication.convert_up_to_bytes).filter(|most| *most > 0),
         amqp_consumer_timeout_ms: config.amqp_consumer_timeout_ms,
         data_format: config.data_format,
         metrics: config.metrics,

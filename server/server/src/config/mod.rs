@@ -151,6 +151,8 @@ pub struct ReplicationConfig {
     pub compression: bool,
     /// The most nodes that connect to other regions.
     pub gateways: usize,
+    /// A protected namespace up to this size is converted to exact copies without an operator; 0: none is.
+    pub convert_up_to_bytes: u64,
 }
 
 /// An invalid setting, with the rule that it breaks and the remedy.
@@ -216,7 +218,12 @@ impl ServerConfig {
                 balance_interval_s: 10,
                 ..NodeConfig::default()
             },
-            replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true, gateways: 1 },
+            replication: ReplicationConfig {
+                congestion: quic::Congestion::Bbr,
+                compression: true,
+                gateways: 1,
+                convert_up_to_bytes: 256 << 20,
+            },
             audit: AuditConfig::default(),
             metrics: api::stats::MetricsOptions::default(),
             network_gbps: None,

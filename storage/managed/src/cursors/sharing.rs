@@ -34,6 +34,10 @@ impl Cursors {
         self.progress = Some(Box::new(Progress { rule, side, feeds: Vec::new() }));
     }
 
+    pub(crate) fn stop_sharing_progress(&mut self) {
+        self.progress = None;
+    }
+
     pub(crate) fn open_feed(&mut self, region: RegionId) {
         self.close_feed(region);
         if let Some(progress) = self.progress.as_mut().filter(|progress| progress.side == ProgressSide::Source) {

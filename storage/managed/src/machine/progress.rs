@@ -14,6 +14,11 @@ impl ManagedLedger {
         self.cursors.share_progress(side, rule);
     }
 
+    /// Undoes [`Self::share_progress`], before any progress was taken or imported.
+    pub fn stop_sharing_progress(&mut self) {
+        self.cursors.stop_sharing_progress();
+    }
+
     /// In a source: begins to collect changes for a region's copy, or begins again. The first update is a snapshot.
     pub fn open_feed(&mut self, region: RegionId) {
         self.cursors.open_feed(region);

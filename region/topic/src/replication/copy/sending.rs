@@ -189,7 +189,8 @@ impl Standby {
             introduction,
             unconfirmed: VecDeque::new(),
             confirmed_at: None,
-            announcement: MessageEnd::default(),
+            // A region of an older version never confirms it, and so gets no entries that it would misread.
+            announcement: introduction,
             state: None,
             held: None,
             update_after: Mono(0),

@@ -270,7 +270,7 @@ impl Links {
         };
         let link = self.backfill.0.get_mut(key)?;
         let last = result.as_ref().ok().and_then(|entries| entries.last()).map(|entry| entry.position);
-        let Ok(found) = result.map(|entries| entries_of(key, reading.from, entries)) else {
+        let Ok(found) = result.map(|entries| entries_of(key, reading.from, entries, log)) else {
             link.sender.handle_read(env.now, reading.id, Err(ReadFailed), fx);
             return None;
         };
@@ -347,11 +347,15 @@ fn entries_of(
     BackfillKey { to, origin }: &BackfillKey,
     from: Position,
     entries: Vec<Entry>,
+    log: &TopicLog,
 ) -> Vec<(Position, LinkEntry)> {
     let of_origin = entries.into_iter().filter_map(|entry| {
         let head = StoredHead::decode(&entry.data.head).ok()?;
-        let name = head.origin.filter(|name| name.region == *origin && name.position >= from)?.position;
-        let forward = forward_to(&entry, to);
+        let name = log.origin_of(entry.position, &head)?;
+        let name = Some(name.position).filter(|position| name.region == *origin && *position >= from)?;
+        // An exact copy also has the aborted entries of its primary.
+        let is_aborted = entry.position <= log.common_end() && log.is_aborted(entry.position);
+        let forward = if is_aborted { link::Forward::Skip } else { forward_to(&entry, to) };
         let messages_end = head.index + 1;
         let published_ms = head.broker_timestamp_ms;
         Some((entry.position, LinkEntry { position: name, data: entry.data, forward, messages_end, published_ms }))

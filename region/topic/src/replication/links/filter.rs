@@ -53,7 +53,7 @@ impl OutLink {
         let mut is_blocked = false;
         for entry in entries.into_iter().take_while(|entry| entry.position < first_unsendable) {
             let head = StoredHead::decode(&entry.data.head).ok();
-            let origin = head.as_ref().and_then(|head| head.origin);
+            let origin = head.as_ref().and_then(|head| log.origin_of(entry.position, head));
             if keeps_order && self.awaited.entries.precedes(origin.map(|origin| origin.region), entry.position) {
                 is_blocked = true;
                 break; // `awaited` I1

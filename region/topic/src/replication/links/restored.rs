@@ -11,7 +11,7 @@ use crate::log::TopicLog;
 use crate::log::requests::Requester;
 use crate::replication::links::Links;
 use crate::settings::CopyRole;
-use base::RegionName;
+use base::{Position, RegionName};
 use link::LinkPhase;
 use wire::region::RegionFrame;
 
@@ -45,7 +45,9 @@ impl Links {
         }
         // A standby has compared the entries of earlier tenures itself.
         let is_earlier = |role: CopyRole| watermark.ledger.tenure() < role.tenure;
-        if log.copy_role().is_some_and(is_earlier) {
+        let is_of_former_copy =
+            log.common_end() > Position::EARLIEST && watermark.ledger.tenure() <= log.common_end().ledger.tenure();
+        if log.copy_role().is_some_and(is_earlier) || is_of_former_copy {
             return false;
         }
         let Some(link) = self.out.get_mut(region) else { return false };

@@ -43,7 +43,8 @@ impl Copying {
     /// Notes the values that neither their origin nor a backfill is certain to send (I2).
     pub(super) fn observe(&mut self, entries: &[Entry], to: Option<RegionId>, log: &TopicLog) {
         let values = entries.iter().filter(|entry| entry.position <= log.chain().dropped_up_to());
-        let mut origins = values.filter_map(|entry| StoredHead::decode(&entry.data.head).ok()?.origin);
+        let mut origins =
+            values.filter_map(|entry| log.origin_of(entry.position, &StoredHead::decode(&entry.data.head).ok()?));
         self.is_incomplete |= origins.any(|origin| Some(origin.region) == to || !log.settings().policies.is_protected);
     }
 }

@@ -22,7 +22,7 @@ use crate::subscriptions::Subscriptions;
 use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
 use api::properties::FOLLOWS_CLAIM;
-use base::{Mono, RegionName};
+use base::{Mono, RegionId, RegionName, Tenure};
 use link::cursors::{Announcement, Announcer, IdClaim, IdRange};
 use managed::Cursor;
 use std::collections::BTreeMap;
@@ -64,19 +64,24 @@ impl ReplicatedSubs {
     ) -> bool {
         let (StartAt::Position(start_id) | StartAt::After(start_id)) = start else { return false };
         let (Some(range), Some(sub)) = (IdRange::of(start_id), subs.by_id.get_mut(&id)) else { return false };
-        let region = log.state().origin_index.own();
-        let is_original = range.region == region && imported::is_original_id(link::cursors::decode_id(start_id).1, log);
+        let (_, position) = link::cursors::decode_id(start_id);
+        let Some((region, plain_from)) = id_space(log) else { return false };
+        if plain_from.is_some_and(|tenure| position.ledger.tenure() >= tenure) {
+            return false;
+        }
+        let is_original = range.region == region && imported::is_original_id(position, log);
         let range = IdRange { generation: range.generation + u32::from(is_original), ..range };
         if sub.durability() == Durability::NonDurable {
             // A reader names its last id whenever it reconnects, so nothing needs to be stored.
             sub.ids.or_default().generation = range.continued_in(region).generation;
+            sub.ids.or_default().plain_from = plain_from;
             return true;
         }
         range <= IdRange { generation: sub.ids.generation, region } || self.claim_ids_above(id, range, log, subs, env)
     }
 
     fn store_id_claim(&mut self, claim: IdClaim, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if claim == id_claim(log) {
+        if claim == log.id_claim() {
             return;
         }
         let change = log.update_record(env, |record| record.id_claim = Some(Box::new(claim)));
@@ -101,8 +106,10 @@ impl ReplicatedSubs {
     }
 
     fn claim_ids(&mut self, id: SubId, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        let term = env.core.directory.primary(log.name().namespace()).map_or(0, |home| home.term);
-        let claim = id_claim(log).taken_by(env.core.options.region, term);
+        let Some((region, plain_from)) = id_space(log) else { return };
+        // No move changes the ids of an exact copy.
+        let record = env.core.directory.primary(log.name().namespace()).filter(|_| log.copy_role().is_none());
+        let claim = log.id_claim().taken_by(region, record.map_or(0, |record| record.term));
         self.store_id_claim(claim, log, env);
         let generation = claim.range.generation;
         let is_stored = self.state.id_claims.unstored.is_none();
@@ -115,6 +122,7 @@ impl ReplicatedSubs {
         subs.with_sub(id, log, env, |sub, sub_env| {
             sub.disconnect_all(sub_env); // I2
             sub.ids.or_default().generation = generation;
+            sub.ids.or_default().plain_from = plain_from;
             sub.wait_for_ids(!is_stored, sub_env); // I1
         });
     }
@@ -130,7 +138,7 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let cursor = subs.by_id.get(&id).map(Subscription::cursor);
-        let (Some(claim), Some(cursor)) = (id_claim(log).covering(range), cursor) else { return false };
+        let (Some(claim), Some(cursor)) = (log.id_claim().covering(range), cursor) else { return false };
         self.store_id_claim(claim, log, env);
         let mut properties = log.ledger().cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
         if properties.insert(FOLLOWS_CLAIM.to_owned(), "1".to_owned()).is_none() {
@@ -193,8 +201,8 @@ impl ReplicatedSubs {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let is_higher = frame.claim.range > id_claim(log).range;
-        self.store_id_claim(id_claim(log).merged(frame.claim), log, env);
+        let is_higher = frame.claim.range > log.id_claim().range;
+        self.store_id_claim(log.id_claim().merged(frame.claim), log, env);
         super::send_sync_reply(env.out, from, link, frame.encode());
         if !is_higher || !frame.is_delayed {
             return;
@@ -218,8 +226,12 @@ impl ReplicatedSubs {
     }
 }
 
-fn id_claim(log: &TopicLog) -> IdClaim {
-    log.record().id_claim.as_deref().copied().unwrap_or_default()
+/// The region whose positions get a generation, and the tenure from which they do not. `None` if no position does.
+fn id_space(log: &TopicLog) -> Option<(RegionId, Option<Tenure>)> {
+    match log.copy_role() {
+        Some(_) => log.last_conversion().map(|conversion| (conversion.region(), Some(conversion.tenure.next()))),
+        None => Some((log.state().origin_index.own(), None)),
+    }
 }
 
 /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.

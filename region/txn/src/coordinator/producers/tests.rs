@@ -57,6 +57,7 @@ impl Fixture {
         let now = Now { mono: Mono(1), wall_ms: 1_800_000_000_000 };
         let (coordinator, producers) = open(&[], now);
         let caller = ProducerCall {
+            handover: None,
             reply_to: ReplyTo { node: NodeId(1), conn: 1, request_id: 0 },
             namespace: NamespaceName::parse("public/default").unwrap(),
             revision: Some(10),
@@ -149,6 +150,40 @@ impl Fixture {
         assert!(self.produce(producer, "a", 1));
         producer
     }
+}
+
+#[test]
+fn handover_an_id_moves_to_the_transaction_log_once_its_open_transaction_has_ended() {
+    let mut region = Fixture::new();
+    let producer = region.begin();
+    let mut log = Fixture::new();
+    let copies = tenancy::LogCopies { earlier_ids_until_ms: u64::MAX, ..Default::default() };
+    let own = crate::coordinator::OwnLog { namespace: log.caller.namespace.clone(), copies };
+    log.coordinator = Coordinator::open_log(own, RegionId(7), Table::new(2_000), log.now).unwrap();
+    let passed_on = |fixture: &mut Fixture, call: &ProducerCall| match fixture
+        .producers
+        .pass_on(call, true, &mut fixture.coordinator, fixture.now)?
+        .signal
+    {
+        Signal::Request(call) => Some(*call),
+        other => panic!("{other:?}"),
+    };
+
+    let commit = ProducerCall { op: end(producer, true, false), ..log.caller.clone() };
+    assert_eq!(passed_on(&mut log, &commit), Some(commit.clone()));
+    assert_eq!(passed_on(&mut region, &commit), None, "I1");
+    assert_eq!(region.call(commit.op.clone()), Ok(producer));
+
+    // The client repeats its commit, and then continues with the same epoch.
+    log.caller = passed_on(&mut region, &commit).expect("I2");
+    assert_eq!(log.call(commit.op.clone()), Ok(producer));
+    log.caller.handover = None;
+    assert_eq!(passed_on(&mut log, &commit), None);
+    assert_eq!(log.call(add(producer, "a")), Ok(producer));
+
+    // The namespace has lost its protection, and its log is in another region.
+    assert!(region.producers.pass_on(&commit, false, &mut region.coordinator, region.now).is_none());
+    assert_ne!(region.call(INIT).unwrap().id, producer.id, "I3");
 }
 
 #[test]

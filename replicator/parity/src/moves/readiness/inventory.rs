@@ -34,6 +34,11 @@ impl Capability {
         Self(StateKind::Version, "the properties and local policies of topics, and erased schemas".to_owned())
     }
 
+    /// Data format 21.
+    pub fn exact_copies() -> Self {
+        Self(StateKind::Version, "exact copies of the primary's logs".to_owned())
+    }
+
     /// Data format 16.
     pub fn mqtt_shards() -> Self {
         Self(StateKind::Version, "the shards of MQTT".to_owned())
@@ -61,6 +66,9 @@ pub struct NamespaceInventory {
     /// The region had the namespace before it started on empty disks. It does not get its own earlier messages back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_emptied: bool,
+    /// It is protected without exact copies, and too large to be converted without an operator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_conversion: bool,
     /// What its clients use in this region.
     pub needs: BTreeSet<Capability>,
     pub offers: BTreeSet<Capability>,
@@ -109,6 +117,14 @@ impl Inventory {
             let remedy =
                 format!("upgrade every node of region {to} and configure [offload], or size its disks for them");
             all.push(Obstacle::new(StateKind::ObjectStore, Severity::Notice, what, remedy));
+        }
+        if self.namespace.needs_conversion && target.region.offers.contains(&Capability::exact_copies()) {
+            let what = format!(
+                "region {to} is no exact copy yet, so a failover can change offsets and message IDs, and repeat the results of \
+                 transactions"
+            );
+            let remedy = "run `meridian geo protect` again with --convert; the standbys cannot take over while they copy the logs";
+            all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy.to_owned()));
         }
         let difference_ms = self.region.taken_at.abs_diff(target.region.taken_at);
         if difference_ms > CLOCK_DIFFERENCE_MAX_MS {

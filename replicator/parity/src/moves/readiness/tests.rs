@@ -17,6 +17,7 @@ fn region(own: &str) -> Readiness {
         digests: [(StateKind::Revocations, 0)].into(),
     };
     let namespace = NamespaceInventory {
+        needs_conversion: false,
         name: NamespaceName::parse("acme/orders").unwrap(),
         is_protected: false,
         is_suspended: false,
