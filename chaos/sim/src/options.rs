@@ -20,7 +20,7 @@ pub(crate) use limits::MEMORY_QUOTA_BYTES;
 pub use limits::TenantLimit;
 pub use object_class::ObjectClass;
 pub use offload::Offload;
-pub use primary::PrimaryOptions;
+pub use primary::{PrimaryOptions, ProtectionChange};
 pub use recovery::Recovery;
 pub use scale::{Scale, Variant};
 pub use workload::Workload;

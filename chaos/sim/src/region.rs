@@ -183,15 +183,18 @@ impl Region {
             let first = usize::try_from(options.seed).unwrap_or(0) % options.regions;
             let home = Some(parse_region(first));
             let writer = Some(parse_region(first));
+            let is_unprotected_later =
+                options.geo.primary.protection_change == Some(crate::options::ProtectionChange::Unprotect);
             self.put(
                 keys::primary_key(namespace),
                 &PrimaryRecord {
                     term: 1,
                     home,
                     writer,
-                    protected: options.geo.primary.protected,
+                    protected: options.geo.primary.protected || is_unprotected_later,
                     auto_failover: auto_failover(options).map(Box::new),
-                    copies: options.geo.primary.has_copies.then(|| tenancy::LogCopies::new(1)),
+                    copies: (options.geo.primary.has_copies || is_unprotected_later)
+                        .then(|| tenancy::LogCopies::new(1)),
                     ..PrimaryRecord::default()
                 },
             );

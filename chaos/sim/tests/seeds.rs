@@ -6,7 +6,7 @@ use sim::bugs::{Bug, SEEDS_TO_CATCH};
 use sim::campaign::{check_determinism, seeds_to_catch, simulate};
 use sim::history::scale::Path;
 use sim::kinds::Kind;
-use sim::options::{Geography, Options, Pins, Variant, Workload};
+use sim::options::{Geography, Options, Pins, ProtectionChange, Variant, Workload};
 use sim::storage::DiskChange;
 use sim::trace::TraceMode;
 
@@ -320,6 +320,19 @@ fn exact_copies_follow_switchovers() {
             options.geo.primary.has_copies = true;
             let flags = if kind.is_composed() { "--copies --geography switchover" } else { "--copies" };
             assert_passes(options, &format!("{} {flags}", kind.name()));
+        }
+    }
+}
+
+#[test]
+fn a_namespace_is_converted_and_unprotected_under_load() {
+    let pins = Pins { geography: Some(Geography::Switchover), has_no_operator: true, ..Pins::default() };
+    for (change, flag) in [(ProtectionChange::Convert, "--convert"), (ProtectionChange::Unprotect, "--unprotect")] {
+        for kind in [Workload::Kafka, Workload::Mqtt, Workload::Amqp].map(Kind::Workload) {
+            let all = (0..).map(|seed| kind.pinned_options(seed, &pins).with_protection_change(change));
+            for options in all.filter(|options| options.geo.primary.protection_change.is_some()).take(3) {
+                assert_passes(options, &format!("{} {flag} --geography switchover --no-operator", kind.name()));
+            }
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::bugs::Bug;
 use crate::kinds::Kind;
-use crate::options::{Geography, Options, Pins, REGIONS_MAX, Topology, Workload};
+use crate::options::{Geography, Options, Pins, ProtectionChange, REGIONS_MAX, Topology, Workload};
 use std::ops::Range;
 use std::str::FromStr;
 
@@ -28,6 +28,8 @@ Options:
   --plain-format      some producers publish the plain entry format
   --object            the namespace has the storage class object
   --copies            the standbys of a protected namespace are exact copies
+  --convert           they become exact copies during a run without failovers
+  --unprotect         an unprotected namespace with a primary begins with exact copies
 
 Options that pin the shape of a composed run (`geo` takes the first two):
   --regions R
@@ -77,6 +79,7 @@ pub(super) struct Args {
     has_plain_format: bool,
     has_object_class: bool,
     has_copies: bool,
+    protection_change: Option<ProtectionChange>,
     pins: Pins,
     /// The options that change a run, as they were given.
     run_flags: Vec<String>,
@@ -122,6 +125,8 @@ impl Args {
             "--plain-format" => self.has_plain_format = true,
             "--object" => self.has_object_class = true,
             "--copies" => self.has_copies = true,
+            "--convert" => self.protection_change = Some(ProtectionChange::Convert),
+            "--unprotect" => self.protection_change = Some(ProtectionChange::Unprotect),
             "--regions" => pins.regions = Some(choice(value, 1..=REGIONS_MAX, |count| count)?),
             "--shape" => pins.topology = Some(choice(value, Topology::ALL, |(name, _)| name)?.1),
             "--geography" => pins.geography = Some(choice(value, Geography::ALL, Geography::name)?),
@@ -187,6 +192,9 @@ impl Args {
         }
         options.plain_format |= self.has_plain_format;
         options.geo.primary.has_copies |= self.has_copies && options.geo.primary.protected;
+        if let Some(change) = self.protection_change {
+            options = options.with_protection_change(change);
+        }
         let options = if self.has_roles { options.with_roles() } else { options };
         if self.has_true_clocks { options.with_true_clocks() } else { options }
     }
@@ -203,7 +211,8 @@ fn applies(flag: &str, command: &str) -> bool {
         ("bugs", name) => name == "--bug",
         ("campaign" | "catch" | "mixed", _)
         | ("geo", "--regions")
-        | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--copies" | "--shape") => true,
+        | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--shape")
+        | (_, "--copies" | "--convert" | "--unprotect") => true,
         (_, name) => name != "--with" && kind_named(command).is_some_and(Kind::is_composed),
     }
 }

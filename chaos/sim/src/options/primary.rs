@@ -1,6 +1,6 @@
 //! Options for namespaces with a primary region, and for its switchovers and failovers.
 
-use super::{GeoOptions, Options};
+use super::{GeoOptions, Options, Workload};
 use crate::queue::{MS, SECOND};
 use base::Rng;
 
@@ -22,7 +22,17 @@ pub struct PrimaryOptions {
     pub protected: bool,
     /// The standbys are exact copies (ADR 0065).
     pub has_copies: bool,
+    /// The namespace begins in the other state, and an operator changes it during the run.
+    pub protection_change: Option<ProtectionChange>,
     pub auto_failover: Option<AutoFailoverOptions>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProtectionChange {
+    /// The standbys have replicas of their own, and become exact copies.
+    Convert,
+    /// The standbys are exact copies, and the namespace loses its protection.
+    Unprotect,
 }
 
 /// An automatic failover whose voters are the regions.
@@ -43,6 +53,26 @@ impl PrimaryOptions {
 }
 
 impl Options {
+    /// Adds a change of the protection to a composed run with planned moves only. A failover during that change can lose progress.
+    #[must_use]
+    pub fn with_protection_change(mut self, change: ProtectionChange) -> Self {
+        // The other workloads and the operator set up subscriptions and policies for each region, which protection would share.
+        let can_begin_protected =
+            |workload: &Workload| matches!(workload, Workload::Kafka | Workload::Mqtt | Workload::Amqp);
+        let Some(composition) = &self.composition else { return self };
+        if change == ProtectionChange::Unprotect
+            && (composition.operator_actions > 0 || !self.workloads.iter().all(can_begin_protected))
+        {
+            return self;
+        }
+        let primary = &mut self.geo.primary;
+        let has_failover = primary.failovers > 0 || primary.auto_failover.is_some() || self.geo.loses_region;
+        if primary.has_primary() && !has_failover && primary.protected == (change == ProtectionChange::Convert) {
+            primary.protection_change = Some(change);
+        }
+        self
+    }
+
     /// Like [`Self::of_primary_seed`], for a protected namespace. Half of the runs without a failover lose a region.
     pub fn of_protected_seed(seed: u64) -> Self {
         // A standby redirects every lookup, so its readers can find only a single node.

@@ -29,6 +29,7 @@ mod phases;
 mod primary;
 mod probes;
 mod progress;
+mod protection;
 mod recovery;
 mod recreation;
 mod removal;

@@ -127,6 +127,8 @@ pub enum Fault {
     DeleteTopic {
         region: usize,
     },
+    /// An operator converts the namespace, or ends its protection.
+    ChangeProtection,
     /// An operator moves the namespace's primary region.
     MovePrimary {
         to: usize,
@@ -158,6 +160,7 @@ impl Fault {
         !matches!(
             self,
             Self::MovePrimary { .. }
+                | Self::ChangeProtection
                 | Self::LeavePrimary { .. }
                 | Self::Kill { .. }
                 | Self::Cut { .. }
@@ -219,6 +222,7 @@ impl World {
         self.plan_resets(from, until);
         self.plan_recovery(from, until);
         self.plan_geo_faults(from, until);
+        self.plan_protection_change(from, until);
         match options.composition {
             Some(_) => moves::plan(self, until),
             None => self.plan_moves(from, until),
@@ -300,6 +304,7 @@ impl World {
             Fault::StallNoticed { link, conn } if conn == self.links[link].conn => self.break_link(link),
             Fault::Recovery(step) => self.on_recovery_step(step),
             Fault::Geo(fault) => self.on_geo_fault(fault),
+            Fault::ChangeProtection => self.change_protection(),
             Fault::MovePrimary { to, planned } => self.move_primary(to, planned),
             Fault::LeavePrimary { planned } => moves::leave_primary(self, planned),
             Fault::SlowDisk { host, for_time } => self.hosts[host].slow_until = self.now + for_time,

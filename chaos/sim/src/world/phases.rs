@@ -21,6 +21,7 @@ impl World {
                 self.apps.is_finished()
                     && self.is_fully_replicated()
                     && self.is_settled()
+                    && self.has_changed_protection()
                     && self.is_mirrored()
                     && self.is_quiescent()
                     && self.under_replicated().is_none()
