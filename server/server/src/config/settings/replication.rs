@@ -17,7 +17,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "replication" "compression" "" (flag config.replication.compression)
     /// Nodes that carry this region's traffic to other regions, 1 to 8. The smallest value among the live nodes applies.
     "replication" "gateways" "" (gateways config.replication.gateways)
-    /// A protected namespace that stores at most this much is converted to exact copies
+    /// A protected namespace that stores at most this much is [converted to exact copies](docs/guides/upgrade.md#convert-protected-namespaces)
     /// without an operator. With 0, none is.
     "replication" "convert_up_to_bytes" "" (bytes config.replication.convert_up_to_bytes)
 };
