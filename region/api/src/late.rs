@@ -15,11 +15,12 @@ pub enum HoldReason {
     Policy,
     Terminated,
     Untracked,
+    Restricted,
 }
 
 impl HoldReason {
     /// In the order of their stored numbers, from 1.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Input,
         Self::Superseded,
         Self::Repeated,
@@ -28,6 +29,7 @@ impl HoldReason {
         Self::Policy,
         Self::Terminated,
         Self::Untracked,
+        Self::Restricted,
     ];
 
     pub fn name(self) -> &'static str {
@@ -40,6 +42,7 @@ impl HoldReason {
             Self::Policy => "policy",
             Self::Terminated => "terminated",
             Self::Untracked => "untracked",
+            Self::Restricted => "restricted",
         }
     }
 
@@ -55,6 +58,7 @@ impl HoldReason {
             Self::Untracked => {
                 "the topic cannot record more late messages of this failover, so it may publish one twice"
             }
+            Self::Restricted => "its producer has kept it from the primary region; publish it after a switchover here",
         }
     }
 }

@@ -107,6 +107,8 @@ pub struct BrokerContext {
     next_hold_alarm_at: Cell<Mono>,
     /// No bookie accepts entries, so publishes are rejected instead of left waiting.
     log_full: bool,
+    /// This node's bookie uses nearly all of its capacity.
+    is_disk_nearly_full: bool,
     /// This node's bookie accepts no more entries; others may.
     bookie_full: bool,
     /// A disk of the region is nearly full, so offload thresholds and lags do not apply.
@@ -137,6 +139,11 @@ pub const LOG_FULL: &str = "the disk of this region is nearly full: publishing i
 /// Message for the operator when other nodes still have space.
 const BOOKIE_FULL: &str = "the disk of this node is nearly full: other nodes keep new entries, reading \
      and deleting continue; consume, delete topics or add space";
+
+fn is_nearly_full(used_bytes: u64, capacity_bytes: u64) -> bool {
+    const PERCENT: u128 = 90;
+    u128::from(used_bytes) * 100 >= u128::from(capacity_bytes) * PERCENT
+}
 
 impl BrokerContext {
     pub fn new(
@@ -202,6 +209,7 @@ impl BrokerContext {
             link_numbers,
             next_hold_alarm_at: Cell::new(Mono(0)),
             log_full: false,
+            is_disk_nearly_full: false,
             bookie_full: false,
             offloads_early: false,
             store_marker: None,
@@ -313,6 +321,21 @@ impl BrokerContext {
     pub fn is_log_full(&self) -> bool {
         let is_full = |bookie| self.cluster.view().is_some_and(|view| view.is_full(bookie));
         self.log_full || matches!(self.bookies[..], [only] if is_full(only) && !self.node_role().stores())
+    }
+
+    /// `capacity_bytes` is the usage at which this node refuses entries.
+    pub fn set_disk_usage(&mut self, used_bytes: u64, capacity_bytes: u64) {
+        self.is_disk_nearly_full = is_nearly_full(used_bytes, capacity_bytes);
+    }
+
+    /// Why a topic of the tenant will soon refuse publishes, or does, unless it frees storage.
+    pub fn storage_shortage(&self, tenant: &base::TenantName, uses_disks: bool) -> Option<&'static str> {
+        if self.storage_quota(tenant).is_some_and(|(limit, used)| is_nearly_full(used, limit)) {
+            return Some("the tenant's storage quota is nearly used up");
+        }
+        let is_full = |bookie: &_| self.cluster.view().is_some_and(|view| view.is_full(*bookie));
+        let is_short = self.is_disk_nearly_full || self.bookie_full || self.bookies.iter().any(is_full);
+        (uses_disks && is_short).then_some("a disk is nearly full")
     }
 
     /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing

@@ -8,6 +8,7 @@
 //!   would process a message of a key whose next messages are released once the ack is durable.
 //! - I4  a filtered entry is acknowledged before a consumer is chosen for it.
 //! - I5  an aborted entry is never sent, nor a message that an open transaction has acknowledged.
+//! - I6  a placeholder is acknowledged like a filtered entry. Only a backup gets it, because that expects every position.
 
 use super::SubscriptionOptions;
 use super::consumer::Consumers;
@@ -114,13 +115,18 @@ impl DispatchCtx<'_> {
         }
 
         // A client's ack set may leave only indexes that the batch does not have.
-        let is_wanted = unacked.messages > 0 && self.filter.accepts(entry);
+        let is_wanted = unacked.messages > 0 && !self.skips_placeholder(entry) && self.filter.accepts(entry);
         if !is_wanted {
             self.ops.drop_entry(entry.position); // I4
             self.filter.record_dropped(unacked.messages);
             return None;
         }
         Some(unacked)
+    }
+
+    /// I6
+    fn skips_placeholder(&self, entry: &Entry) -> bool {
+        entry::placeholder::is_placeholder(&entry.data) && !self.consumers.iter().any(|one| one.spec.is_backup)
     }
 
     /// Drops an aborted entry, or records one that is acknowledged only thanks to open transactions. Returns whether it is either.

@@ -28,6 +28,7 @@ mod offload_meters;
 pub(crate) mod origin_offset;
 mod outgoing;
 pub(crate) mod own_cursor;
+mod placeholders;
 pub mod record;
 pub mod replay;
 pub mod requests;

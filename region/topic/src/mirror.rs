@@ -13,6 +13,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::copy::PrimaryView;
 use crate::replication::links::replicas::{ReplicaState, applied_records, mirrored_horizon, raise};
 use crate::replication::replicated::cursor_view;
 use base::lazy_box::LazyBox;
@@ -181,10 +182,11 @@ pub(crate) fn outstanding_in_copy(log: &TopicLog) -> impl Iterator<Item = Outsta
     let first_uncompacted = log.chain().next(log.compacted().horizon().unwrap_or(Position::EARLIEST));
     let is_due = log.chain().contains(first_uncompacted) && !log.settings().is_kafka_compacted();
     let compact = horizon.filter(|horizon| is_due && first_uncompacted <= *horizon).map(|_| Outstanding::Compact);
-    // With a threshold, each region compacts by itself.
+    // With a threshold, each region compacts by itself. A compacted log that was copied may be newer than the last update.
+    let has_seen = |view: PrimaryView| log.compacted().horizon().is_some_and(|horizon| horizon <= view.end);
     let is_undone = state.is_some_and(|state| state.horizon.is_none())
         && log.is_copy_standby()
-        && log.compacted().horizon().is_some()
+        && log.primary_view().is_some_and(has_seen)
         && log.settings().policies.storage.compaction_threshold_bytes.is_none();
     let compact = compact.or_else(|| is_undone.then_some(Outstanding::DeleteCompaction));
 

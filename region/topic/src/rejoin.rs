@@ -266,7 +266,7 @@ impl Rejoin {
             return copy.complete(done);
         }
         if self.value_source.awaits(ticket) {
-            return self.value_source.complete(done, env);
+            return self.value_source.complete(done, log, env);
         }
         if self.publisher.awaits(ticket) {
             return self.publisher.complete(done, log, env);

@@ -20,6 +20,7 @@ pub mod internal;
 pub mod kafka;
 pub mod late;
 pub mod message;
+pub mod placeholder;
 pub mod plain;
 mod record_batch;
 pub mod tagged;

@@ -17,7 +17,7 @@ mod summary;
 mod tests;
 mod writer;
 
-pub use block::{Block, Damaged, LiveEntry, pack};
+pub use block::{Block, Damaged, LiveEntry, pack, with_placeholders};
 pub use log::{CompactedLog, CompactedRead, ReadError};
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse};
 pub use summary::{KafkaState, Summary};

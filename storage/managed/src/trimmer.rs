@@ -14,7 +14,7 @@ use crate::deletion::LedgerReplicas;
 use crate::freeing::{Freeing, slowest_with_holes};
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
-use crate::trim::{Floor, TrimPlan, plan};
+use crate::trim::{Floor, TrimPlan, plan, retained};
 use crate::{CheckpointRule, FreeRule, ManagedOptions};
 use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
@@ -31,6 +31,8 @@ pub enum TrimHolder {
     Hidden,
     /// The primary region still has the entries.
     Mirror,
+    /// A standby does not know yet that the entries are acknowledged. It does not hold back freeing, which [`FreeRule`] does.
+    Standbys,
     /// Unlike the others, it is moved only on demand ([`crate::ManagedLedger::awaits_groups`]), and keeps nothing from a deletion on request.
     Groups,
     /// The entries may have timestamps that are later than their ledger's end. It holds back only retention by time.
@@ -197,6 +199,22 @@ impl Trimmer {
         plan(chain, self.floor(cursors, options).at_most(last), &[], options, now, None).up_to
     }
 
+    /// See [`crate::ManagedLedger::expired_up_to`].
+    pub(crate) fn expired_up_to(
+        &self,
+        now: Now,
+        passed: Position,
+        chain: &Chain,
+        options: &ManagedOptions,
+    ) -> Option<Position> {
+        let passed = passed.min(self.stable()).min(self.hold_of(TrimHolder::Compaction));
+        let retentions = [options.retention];
+        if passed >= chain.last_confirmed() && retained(&retentions, 0, now.wall_ms, now).is_none() {
+            return Some(chain.last_confirmed());
+        }
+        plan(chain, Floor::After(passed), &retentions, options, now, None).up_to
+    }
+
     /// The position before the first ledger that [`TrimHolder::Timestamps`] keeps within the limit on size.
     fn unexpired_after(&self, chain: &Chain, options: &ManagedOptions) -> Option<Position> {
         let held = Some(self.hold_of(TrimHolder::Timestamps)).filter(|held| *held != Position::LATEST)?;
@@ -216,7 +234,13 @@ impl Trimmer {
         } else {
             cursors.set().floor()
         };
-        unacked.into_iter().chain(self.held(cursors, options)).min().map_or(Floor::Nothing, Floor::After)
+        let unconfirmed = Some(self.hold_of(TrimHolder::Standbys)).filter(|held| *held != Position::LATEST);
+        unacked
+            .into_iter()
+            .chain(unconfirmed)
+            .chain(self.held(cursors, options))
+            .min()
+            .map_or(Floor::Nothing, Floor::After)
     }
 
     /// The position after which the checkpoint or a holder needs all entries.
@@ -226,7 +250,9 @@ impl Trimmer {
             CheckpointRule::Required => Some(cursors.log.checkpoint_floor()),
         };
         let holds = self.rare.iter().flat_map(|rare| &rare.holds);
-        let holds = holds.filter(|(holder, _)| !matches!(holder, TrimHolder::Groups | TrimHolder::Timestamps));
+        let has_own_rule =
+            |holder| matches!(holder, TrimHolder::Groups | TrimHolder::Timestamps | TrimHolder::Standbys);
+        let holds = holds.filter(|(holder, _)| !has_own_rule(*holder));
         let holds = holds.map(|(_, held)| *held).chain([self.kept_after]);
         holds.filter(|held| *held != Position::LATEST).chain(checkpoint).min()
     }

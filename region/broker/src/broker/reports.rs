@@ -67,6 +67,7 @@ impl Broker {
 
     /// `capacity_bytes` is the usage at which this node refuses entries. Returns whether a load report is due.
     pub fn set_disk_usage(&mut self, now: Now, used_bytes: u64, capacity_bytes: u64) -> bool {
+        self.core.set_disk_usage(used_bytes, capacity_bytes);
         let has_changed = self.maintenance.offload.set_disk_usage(used_bytes, capacity_bytes, &self.core);
         self.update_offload_conditions(now);
         has_changed

@@ -1,5 +1,6 @@
 //! Tests of automatic failover among whole brokers: regions, and a witness as the last one.
 
+mod offset_gaps;
 mod verdicts;
 
 use super::primary::namespace;

@@ -1,7 +1,9 @@
 //! Tests of protected namespaces whose standbys are exact copies of the primary's logs.
 
+mod absent_standby;
 mod conversion;
 mod rejoin;
+mod restricted;
 mod transactions;
 mod unprotected;
 

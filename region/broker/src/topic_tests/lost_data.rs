@@ -33,12 +33,12 @@ fn publish(broker: &mut TestBroker, numbers: Range<u64>) {
     numbers.for_each(|number| broker.publish(1, number, &number.to_string()));
 }
 
-fn last_ledger(broker: &mut TestBroker) -> LedgerId {
+pub(super) fn last_ledger(broker: &mut TestBroker) -> LedgerId {
     let Some(AdminReply::Shape(shape)) = broker.topic_op(TopicOp::Log(LogOp::Shape)).pop() else { panic!() };
     shape.ledgers.last().unwrap().id
 }
 
-fn lose(broker: &mut TestBroker, ledger: LedgerId, entries: Range<i64>) {
+pub(super) fn lose(broker: &mut TestBroker, ledger: LedgerId, entries: Range<i64>) {
     broker.storage.nodes().into_iter().for_each(|node| broker.storage.lose(node, ledger, entries.clone()));
 }
 
@@ -48,7 +48,7 @@ fn lose_and_crash(broker: &mut TestBroker, entries: Range<i64>) {
     broker.restart();
 }
 
-fn salvage(broker: &mut TestBroker, op: fn(BTreeSet<LedgerId>) -> SalvageOp) -> Vec<Loss> {
+pub(super) fn salvage(broker: &mut TestBroker, op: fn(BTreeSet<LedgerId>) -> SalvageOp) -> Vec<Loss> {
     txn_fixture::admin(broker, TopicOp::Log(LogOp::Salvage(op(BTreeSet::new()))));
     let replies = broker.topic_op(TopicOp::Log(LogOp::Salvage(SalvageOp::Status)));
     let [AdminReply::Salvage(status)] = &replies[..] else { panic!("{replies:?}") };

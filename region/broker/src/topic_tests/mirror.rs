@@ -65,7 +65,7 @@ fn publish(regions: &mut Regions, at: usize, conn: u64, texts: &[&str]) {
     broker.close(conn);
 }
 
-fn drain(regions: &mut Regions, at: usize) -> TopicDrain {
+pub(super) fn drain(regions: &mut Regions, at: usize) -> TopicDrain {
     regions.brokers[at].replies();
     let replies = regions.brokers[at].topic_op(TopicOp::Drain);
     let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };

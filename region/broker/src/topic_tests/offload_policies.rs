@@ -223,7 +223,7 @@ fn i1_a_nearly_full_disk_offloads_and_rolls_ledgers_until_it_is_well_below_the_l
 }
 
 impl TestBroker {
-    fn set_disk_usage(&mut self, percent: u64) {
+    pub(super) fn set_disk_usage(&mut self, percent: u64) {
         self.broker.set_disk_usage(self.now, percent, 100);
     }
 }

@@ -14,6 +14,7 @@ use crate::admin::{Admin, EntryQuery};
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
 use crate::log::requests::Requester;
+use crate::replication::copy::restricted;
 use crate::replication::links::values;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
@@ -86,7 +87,11 @@ pub(super) fn respond_digest(
     };
     let mut digest = Digest::resume(request.open);
     let committed = entries.iter().filter(|entry| rules.copied_from.is_some() || !log.is_aborted_everywhere(entry));
-    committed.for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
+    for Entry { position, data } in committed {
+        let is_restricted = rules.copied_from.is_some() && restricted::names_regions(log.name(), data);
+        let placeholder = is_restricted.then(|| entry::placeholder::of(data));
+        digest.add_entry(*position, placeholder.as_ref().unwrap_or(data), &rules);
+    }
     digest.finish(&mut page);
     let last = entries.last().map(|entry| entry.position);
     page.next = last.map(Position::next).or(request.from);

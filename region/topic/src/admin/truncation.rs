@@ -167,6 +167,9 @@ impl Admin {
                     "it hides incomplete transactions until their region returns or is removed from the namespace"
                         .to_owned()
                 }
+                None if log.is_copy_primary() => {
+                    "a standby region has not confirmed that they are skipped, or the storage is slow".to_owned()
+                }
                 None => "the storage is slow".to_owned(),
             };
             let reason = format!(

@@ -62,7 +62,7 @@ impl DataPath {
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         let Self { log, replication, .. } = self;
         let Some(link) = replication.links.out.get_mut(region) else { return };
-        if link.is_suspended {
+        if link.is_suspended || link.standby.trimming.is_some() {
             return;
         }
         debug_assert!(link.creating.is_none(), "`links` I1: the cursor is durable before its sender starts");

@@ -4,7 +4,7 @@
 
 use super::TopicLog;
 use crate::TopicEnv;
-use base::{Loss, LossKind, Position, TopicName};
+use base::{LossKind, Position, TopicName};
 use managed::{SalvageOptions, SalvageScope};
 
 /// `None` if another node owns the topic.
@@ -29,17 +29,27 @@ impl TopicLog {
         self.ledger.context_mut().take_suspected()
     }
 
+    /// Whether a recorded loss or a power loss may have raised the next offset since the last entry was added.
+    pub(crate) fn ends_with_lost_offsets(&self) -> bool {
+        let last = self.ledger.chain().last_confirmed();
+        self.state.trailing_gap().is_some() || self.has_loss_after(last)
+    }
+
+    /// A loss is recorded by address, which is not its position in an exact copy.
+    fn has_loss_after(&self, position: Position) -> bool {
+        let record = self.ledger.store().record();
+        let mut lost = record.losses().iter().filter_map(|loss| record.lost_positions(loss));
+        lost.any(|(ledger, entries)| (ledger, entries.end) > (position.ledger, position.entry.count()))
+    }
+
     /// Called when the log is loaded, and its next offset is above those of the lost messages.
     pub(super) fn resume_after_losses(&mut self) {
         let saved = self.ledger.checkpointed_up_to();
-        let of_messages =
-            || self.ledger.store().record().losses().iter().filter(|loss| loss.kind == LossKind::Messages);
-        if of_messages().next().is_none() {
+        if !self.ledger.store().record().losses().iter().any(|loss| loss.kind == LossKind::Messages) {
             return;
         }
-        let last_of = |loss: &Loss| Position::new(loss.ledger, loss.last_entry.map_or(i64::MAX, u64::cast_signed));
         // The replay has missed these batches, so their producers are further than it knows.
-        if of_messages().any(|loss| last_of(loss) > saved)
+        if self.has_loss_after(saved)
             && let Some(idempotence) = self.state.idempotence.if_used()
         {
             idempotence.allow_gaps();

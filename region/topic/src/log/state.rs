@@ -14,6 +14,7 @@ use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
 use crate::log::idempotence::Idempotence;
 use crate::log::late_ranges::LateRanges;
 use crate::log::origin_offset;
+use crate::log::placeholders::Placeholders;
 use crate::log::tombstones::Tombstones;
 use base::lazy_box::LazyBox;
 use base::{Position, RegionId, TxnId};
@@ -68,6 +69,7 @@ pub struct LogState {
     pub(crate) late: LazyBox<LateRanges>,
     /// See [`super::TopicLog::undecided`].
     pub(super) undecided: Option<Box<(Position, Position)>>,
+    pub(super) placeholders: Option<Box<Placeholders>>,
     observed: Position,
 }
 
@@ -88,6 +90,8 @@ struct SavedState {
     offsets: Option<Box<OffsetMap>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     undecided: Option<Box<(Position, Position)>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    placeholders: Option<Box<Placeholders>>,
     #[serde(default, skip_serializing_if = "LateRanges::is_empty")]
     late: LateRanges,
     #[serde(flatten)]
@@ -113,6 +117,7 @@ impl LogState {
             received_ms: LazyBox::default(),
             late: LazyBox::default(),
             undecided: None,
+            placeholders: None,
             observed: Position::EARLIEST,
         }
     }
@@ -131,6 +136,7 @@ impl LogState {
         let SavedState { next_index, dedup, offsets, undecided, .. } = saved;
         let mut state =
             Self { next_index, dedup, origins, origin_index, offsets, undecided, observed: position, ..Self::new(own) };
+        state.placeholders = saved.placeholders;
         for (region, text) in &saved.elsewhere {
             state.remote_indexes.or_default().insert(RegionId(*region), decode_index(RegionId(*region), text)?);
         }
@@ -169,6 +175,7 @@ impl LogState {
             elsewhere,
             offsets,
             undecided,
+            placeholders: self.placeholders.clone(),
             late: self.late.clone(),
             ended,
         };
@@ -252,6 +259,16 @@ impl LogState {
         }
     }
 
+    /// Called before the placeholder becomes the last entry.
+    fn observe_placeholder(&mut self, position: Position) {
+        let batch_index = self.last.map(|last| last.batch_index);
+        let new = Placeholders { after: self.observed, batch_index, last: position };
+        match self.placeholders.as_deref_mut().filter(|known| known.last == self.observed) {
+            Some(known) => known.last = position,
+            None => self.placeholders = Some(Box::new(new)),
+        }
+    }
+
     /// Notes where a replayed entry was published, before [`Self::observe`]. An exact copy does not, since its positions are the origin's.
     pub(crate) fn observe_origin(&mut self, entry: &Entry, head: &StoredHead) {
         self.observe_offsets(head, head.origin.and_then(|_| origin_offset::of_head(&entry.data.head)));
@@ -266,6 +283,9 @@ impl LogState {
     pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
         self.observe_gap(head.first_index());
+        if entry::placeholder::is_placeholder(&entry.data) {
+            self.observe_placeholder(entry.position);
+        }
         self.skip_to(entry, head, view);
         let arrival = self.observe_arrival(entry.position, head, StoredHead::late_origin_of(&entry.data.head));
         self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head, arrival);
@@ -344,9 +364,10 @@ pub struct StoredEntry<'a> {
     pub latency: std::time::Duration,
 }
 
-/// Whether deduplication by producer name applies. Kafka's producers have no names.
+/// Whether deduplication by producer name applies. Kafka's producers have no names, and a placeholder has no producer.
 pub(crate) fn has_pulsar_sequence(view: &EntryView) -> bool {
     matches!(view.format, EntryFormat::Pulsar | EntryFormat::Plain)
+        && view.marker_type != Some(entry::placeholder::MARKER_TYPE)
 }
 
 /// Decodes a saved origin index.

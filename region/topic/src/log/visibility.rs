@@ -31,8 +31,21 @@ impl TopicLog {
         self.txns.as_used().is_some_and(|txns| txns.is_aborted_at(position))
     }
 
-    /// The last entry that is neither open nor aborted, with its batch index if that is known.
+    /// The last entry that a reader gets, with its batch index if that is known.
     pub(crate) fn last_visible(&self) -> Option<(Position, Option<i32>)> {
+        let last = self.last_committed()?;
+        let Some(skipped) = self.state.placeholders.as_deref().filter(|skipped| skipped.contains(last.0)) else {
+            return Some(last);
+        };
+        let position = match self.txns.as_used() {
+            Some(txns) => txns.last_not_aborted(skipped.after, self.ledger.chain())?,
+            None => skipped.after,
+        };
+        Some((position, skipped.batch_index.filter(|_| position == skipped.after)))
+    }
+
+    /// The last entry that is neither open nor aborted, with its batch index if that is known.
+    fn last_committed(&self) -> Option<(Position, Option<i32>)> {
         let newest = self.state.last.map(|last| (last.position, last.batch_index));
         let Some(txns) = self.txns.as_used() else { return newest.map(|(position, index)| (position, Some(index))) };
         let position = txns.last_visible(self.ledger.chain())?;

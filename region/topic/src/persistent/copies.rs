@@ -11,6 +11,9 @@ use managed::TrimHolder;
 impl Topic {
     /// Called when the topic becomes ready, after its links have their cursors.
     pub(super) fn open_copy(&mut self, env: &mut TopicEnv<'_>) {
+        if self.path.log.is_copy_primary() {
+            self.path.hold_for_standbys(env);
+        }
         let log = &mut self.path.log;
         if log.is_copy_primary() {
             log.hold_for_first_compaction(env.now);

@@ -93,7 +93,11 @@ impl Topic {
         self.delayed.settle(path, env);
         if path.log.is_ready() {
             self.offsets.settle(&mut path.log, env);
-            path.replication.replicated.settle_freeing(&mut path.log, &path.subs, &path.replication.links, env);
+            if path.log.is_copy_primary() {
+                path.settle_retention(env);
+            } else {
+                path.replication.replicated.settle_freeing(&mut path.log, &path.subs, &path.replication.links, env);
+            }
         }
         self.coordinator.settle(path, env);
         if path.log.is_ready() {

@@ -57,7 +57,8 @@ impl Publishing {
         // A batch that must wait comes here again. So it is counted, and reserves its sequence numbers, only after its admission.
         let bytes = request.body.len() as u64;
         let is_idempotent = sequence.is_some();
-        self.admit_publish(key, Publish { messages: view.num_messages, bytes, is_idempotent }, charge, log, env)?;
+        let admitted = Publish { messages: view.num_messages, bytes, is_idempotent };
+        self.admit_publish(key, admitted, charge, log, links, env)?;
         self.count_publish(key, view, bytes, log, env);
 
         let has_append_time = log.settings().kafka.is_some_and(|configs| configs.uses_append_time);

@@ -47,13 +47,8 @@ impl Publishing {
 
         // A message that must wait comes here again. So it is counted, and reserves its sequence id, only after its admission.
         let bytes = request.body.len() as u64;
-        self.admit_publish(
-            key,
-            Publish { messages: view.num_messages, bytes, is_idempotent: false },
-            charge,
-            log,
-            env,
-        )?;
+        let admitted = Publish { messages: view.num_messages, bytes, is_idempotent: false };
+        self.admit_publish(key, admitted, charge, log, links, env)?;
         self.count_publish(key, view, bytes, log, env);
         index_if_delayed(view, log, env);
 

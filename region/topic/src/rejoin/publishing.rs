@@ -186,6 +186,11 @@ impl Running {
                 Stage::Appending if log.ledger().appender().pending() >= APPENDING_MAX => return Ok(false),
                 Stage::Appending if log.is_journal_full(env) => self.paused_until = Some(env.now.mono + RETRY_INTERVAL),
                 Stage::Appending => {
+                    let end = path.publishing.queue.next_index + self.request.entries[self.holds.len()].messages();
+                    if !path.replication.links.admit_offsets(end, log, env) {
+                        self.paused_until = Some(env.now.mono + RETRY_INTERVAL);
+                        continue;
+                    }
                     let hold = self.publish_next(path, &mut cost, env)?;
                     self.holds.push(hold);
                 }

@@ -14,10 +14,12 @@ use crate::log::own_cursor::is_own_cursor;
 use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::tail::{TailEntry, TailState};
 use crate::replication::copy::late_frames::{Request, Response, TailSubscription};
+use crate::replication::copy::restricted::Recipient;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use api::late::{HoldReason, LateOp, LateStatus};
 use base::{EntryData, LedgerId, Mono, Position, SubscriptionName};
+use context::BrokerContext;
 use managed::{AttachmentRequest, AttachmentResponse, Cursor, CursorId, SetName};
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -54,6 +56,8 @@ pub(super) struct Sending {
     next_entry: u64,
     batch: Vec<TailEntry>,
     batch_bytes: usize,
+    /// The entries that were read and are to be published, until their regions are checked.
+    unchecked: Vec<TailEntry>,
     last_request: u64,
     writer: SetWriter,
     /// The state of the new set.
@@ -72,6 +76,7 @@ impl Sending {
             next_entry: 0,
             batch: Vec::new(),
             batch_bytes: 0,
+            unchecked: Vec::new(),
             last_request: 0,
             writer: SetWriter::new(SetName::Tail),
             state: TailState { failover: log.tail_state().failover, ..TailState::default() },
@@ -134,20 +139,31 @@ impl Sending {
             let is_selected = |reason: Option<HoldReason>| reason.is_none() || reason == entry.hold;
             match (self.operator, entry.hold) {
                 (Some((_, LateOp::Drop(reason))), _) if is_selected(reason) => self.removed += entry.messages(),
-                (Some((_, LateOp::Publish(reason))), _) if is_selected(reason) => self.add_to_batch(entry),
+                (Some((_, LateOp::Publish(reason))), _) if is_selected(reason) => self.unchecked.push(entry),
                 (_, Some(reason)) if entry.is_judged => self.keep(entry, reason),
                 _ if is_of_primary(entry.origin.position, log) => {
                     self.published_up_to = self.published_up_to.max(entry.origin.position);
                 }
-                _ => self.add_to_batch(entry),
+                _ => self.unchecked.push(entry),
             }
         }
         Stage::Idle
     }
 
-    fn add_to_batch(&mut self, entry: TailEntry) {
-        self.batch_bytes += entry.data.len();
-        self.batch.push(entry);
+    /// Holds the entries that the primary region must not get (`restricted` I1), and adds the others to the next request.
+    fn check_regions(&mut self, log: &TopicLog, core: &BrokerContext) {
+        let primary = core.directory.protected_primary(log.name().namespace()).filter(|_| !log.is_copy_primary());
+        let recipient = primary.and_then(|primary| Recipient::of(primary, log.name(), core));
+        for entry in std::mem::take(&mut self.unchecked) {
+            if recipient.as_ref().is_some_and(|to| to.is_excluded_from(entry.origin.position, &entry.data)) {
+                // An operator who publishes all restricted messages must not override another reason.
+                let reason = entry.hold.unwrap_or(HoldReason::Restricted);
+                self.keep(entry, reason);
+            } else {
+                self.batch_bytes += entry.data.len();
+                self.batch.push(entry);
+            }
+        }
     }
 
     fn keep(&mut self, entry: TailEntry, reason: HoldReason) {
@@ -173,6 +189,7 @@ impl Sending {
     }
 
     pub(super) fn advance(&mut self, path: &mut DataPath, publisher: &mut Publisher, env: &mut TopicEnv<'_>) -> Step {
+        self.check_regions(&path.log, env.core);
         loop {
             if let Err(reason) = self.writer.pump(&mut path.log, env.now) {
                 return Step::Failed(reason);

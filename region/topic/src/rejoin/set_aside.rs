@@ -199,7 +199,7 @@ impl SetAside {
         let chunk = EntryView::of(&data).ok().and_then(|view| view.chunk).filter(|chunk| chunk.count > 1);
         let txn = StoredHead::txn_of(&data.head);
         let mut hold = match txn {
-            _ if log.is_aborted(position) => return None,
+            _ if log.is_aborted(position) || entry::placeholder::is_placeholder(&data) => return None,
             Some(_) if is_after_cut && self.plan.is_replica => None,
             Some(_) if !is_after_cut && self.plan.window.is_none_or(|after| position <= after) => return None,
             Some(txn) => match log.late_txn(txn) {

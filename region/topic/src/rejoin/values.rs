@@ -13,6 +13,7 @@ use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::{Completion, Requester, Ticket};
+use crate::replication::copy::restricted::Recipient;
 use crate::replication::copy::value_frames::{Header, Request, Response};
 use crate::replication::links::send;
 use base::{Mono, Position, RegionName};
@@ -20,10 +21,11 @@ use bytes::Bytes;
 use managed::{AttachmentRequest, AttachmentResponse, SetCommit, SetName};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use storage_index::compacted::{LiveEntry, with_placeholders};
 use wire::region::{CopyOffer, RegionFrame};
 
 const READ_ENTRIES: u32 = 1_000;
-const READ_BYTES: u32 = 4 << 20;
+const READ_BYTES: u32 = 1 << 20;
 /// Longer than a standby waits before it repeats a request (I2).
 const COMPACTION_DELAY: Duration = Duration::from_secs(20);
 
@@ -162,12 +164,19 @@ impl ValueSource {
         self.0.values().any(|pending| pending.ticket == ticket)
     }
 
-    pub(super) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
+    pub(super) fn complete(&mut self, done: Completion, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let ticket = done.ticket();
         let Some((to, pending)) = self.0.extract_if(.., |_, pending| pending.ticket == ticket).next() else { return };
-        if let Completion::Attachment { result: Ok(AttachmentResponse::Read { entries, .. }), .. } = done {
-            let payload = Response { entries, ..pending.response }.encode();
-            send(env.out, &to, RegionFrame::AckSyncReply { link: pending.link, payload });
+        let Completion::Attachment { result: Ok(AttachmentResponse::Read { entries, .. }), .. } = done else { return };
+        let recipient = Recipient::of(&to, log.name(), env.core);
+        let is_restricted =
+            |live: &LiveEntry| recipient.as_ref().is_some_and(|to| to.is_excluded_from(live.position, &live.data));
+        match entries.into_iter().map(|block| with_placeholders(block, is_restricted)).collect() {
+            Ok(entries) => {
+                let payload = Response { entries, ..pending.response }.encode();
+                send(env.out, &to, RegionFrame::AckSyncReply { link: pending.link, payload });
+            }
+            Err(error) => env.out.alarm(format!("{} cannot be copied to region {to}: {error}", log.name())),
         }
     }
 }

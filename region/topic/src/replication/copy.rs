@@ -4,21 +4,28 @@
 //! on any link, so `links` has them. A standby's own links carry no entries, but its clients' requests.
 
 pub(crate) mod late_frames;
+mod lead;
 pub(crate) mod receiving;
+pub(crate) mod restricted;
+mod retention;
 pub(crate) mod sending;
 mod sized;
+pub(crate) mod standby_state;
 mod update;
 pub(crate) mod value_frames;
 
 use base::Mono;
 use base::lazy_box::LazyBox;
 use receiving::Receiving;
+use retention::Retention;
 use sending::Standbys;
 
 #[derive(Debug, Default)]
 pub(crate) struct CopyState {
     /// Only in the primary.
     pub(crate) standbys: Standbys,
+    /// Only in the primary.
+    retention: Retention,
     /// Only in a standby.
     pub(crate) receiving: Receiving,
 }
@@ -30,6 +37,7 @@ pub(crate) struct Copies(pub(crate) LazyBox<CopyState>);
 
 impl Copies {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.0.as_used()?.standbys.next_deadline()
+        let state = self.0.as_used()?;
+        base::earliest(state.standbys.next_deadline(), state.retention.next_deadline())
     }
 }

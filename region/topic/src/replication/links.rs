@@ -28,6 +28,7 @@ pub(crate) mod values;
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::{Requester, Ticket};
+use crate::replication::copy::standby_state::StandbyState;
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
 use crate::replication::links::replicas::{Replica, Replicas};
@@ -84,6 +85,8 @@ pub struct OutLink {
     pub(crate) is_catching_up: bool,
     /// The link has no sender because the topic is inactive.
     pub(crate) is_suspended: bool,
+    /// Only for an exact copy.
+    pub(crate) standby: LazyBox<StandbyState>,
 }
 
 impl OutLink {
@@ -103,6 +106,7 @@ impl OutLink {
             reports_positions: false,
             is_catching_up: false,
             is_suspended: false,
+            standby: LazyBox::default(),
         }
     }
 
@@ -144,6 +148,7 @@ impl OutLink {
         if let Some(incarnation) = self.replica {
             properties.push((REPLICA.to_owned(), incarnation.to_string()));
         }
+        properties.extend(self.standby.as_used().into_iter().flat_map(StandbyState::properties));
         properties
     }
 }
@@ -174,7 +179,11 @@ impl Links {
             if log.is_copy_standby() || is_for_copy != log.is_copy_primary() {
                 log.delete_own_cursor(now, cursor);
             } else {
-                self.out.insert(region, OutLink::new(cursor, None));
+                let mut link = OutLink::new(cursor, None);
+                if let Some(stored) = log.ledger().cursor(cursor).filter(|_| log.is_copy_primary()) {
+                    *link.standby.or_default() = StandbyState::of(stored);
+                }
+                self.out.insert(region, link);
             }
         }
     }
@@ -247,6 +256,7 @@ impl Links {
         out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
             .chain(self.backfill.next_deadline())
             .chain(self.replicas.report_at)
+            .chain(self.out.values().filter_map(|link| Some(link.standby.as_used()?.trimming?.1)))
             .chain(self.out.values().filter_map(|link| link.awaited.next_deadline()))
             .chain(self.out.values().filter_map(|link| link.report.as_ref()?.request_at))
             .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))

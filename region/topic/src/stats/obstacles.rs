@@ -19,7 +19,8 @@ use tenancy::ServiceTopic;
 
 /// The obstacles to a move from here, each with its target.
 pub(super) fn missing_in(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    [stalled_links(path, env), stalled_acks(path, env), withheld(path), hidden(path, env)].concat()
+    [stalled_links(path, env), stalled_acks(path, env), withheld(path), given_up_standbys(path), hidden(path, env)]
+        .concat()
 }
 
 /// The obstacles to a move here, each with its source.
@@ -72,6 +73,16 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
         Some((to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy.to_owned())))
     };
     path.replication.links.out.iter().filter_map(describe).collect()
+}
+
+/// The exact copies for which the topic no longer keeps all that they lack (`replication::copy::retention` I3).
+fn given_up_standbys(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
+    let describe = |(to, _): (&RegionName, &OutLink)| {
+        let what = format!("{} has given up region {to}, which was too far behind", path.log.name());
+        let remedy = format!("start region {to} or make room in it, and wait until it has caught up");
+        (to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy).resolving_if(true))
+    };
+    path.replication.links.out.iter().filter(|(_, link)| link.standby.is_given_up).map(describe).collect()
 }
 
 /// Entries of incomplete transactions, which the other regions would show.

@@ -113,6 +113,23 @@ fn encode(entries: &[LiveEntry]) -> Block {
     }
 }
 
+/// A stored block with placeholders for some of its entries. The index stays valid, and its pages are returned as they are.
+///
+/// # Errors
+/// If the block cannot be decoded.
+pub fn with_placeholders(stored: EntryData, is_replaced: impl Fn(&LiveEntry) -> bool) -> Result<EntryData, Damaged> {
+    if stored.head == super::index::PAGE {
+        return Ok(stored);
+    }
+    let mut entries = decode(&stored)?;
+    let mut has_changed = false;
+    for live in entries.iter_mut().filter(|live| is_replaced(live)) {
+        *live = LiveEntry { position: live.position, data: entry::placeholder::of(&live.data), live: None };
+        has_changed = true;
+    }
+    Ok(if has_changed { encode(&entries).data } else { stored })
+}
+
 /// The entries of a stored block: at least one.
 pub(crate) fn decode(block: &EntryData) -> Result<Vec<LiveEntry>, Damaged> {
     let records = match block.head[..] {

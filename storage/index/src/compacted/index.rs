@@ -9,7 +9,7 @@ const ROW_BYTES: usize = 32;
 /// A page of 512 KiB covers about 1 GiB of entries.
 pub(crate) const PAGE_ROWS: usize = if cfg!(test) { 4 } else { 16 << 10 };
 /// The head of a page; it differs from the codecs of blocks.
-const PAGE: &[u8] = &[0x80];
+pub(super) const PAGE: &[u8] = &[0x80];
 
 /// What the index knows about one block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -71,6 +71,12 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
+    /// The end of the oldest ledgers up to `passed` that neither retention, compaction nor an open transaction keeps. That may
+    /// include the current ledger. The holders that follow on demand are not considered.
+    pub fn expired_up_to(&self, now: Now, passed: Position) -> Option<Position> {
+        self.trimmer.expired_up_to(now, passed, &self.chain, &self.cx.options)
+    }
+
     /// Starts one trim of the closed ledgers up to `last` that only retention keeps, unless a trim is in progress.
     /// [`crate::RecordStore::trimmed_up_to`] shows when it is durable and how far it went.
     pub fn trim_despite_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {

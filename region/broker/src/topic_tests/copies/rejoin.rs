@@ -21,7 +21,7 @@ fn lose(regions: &mut Regions, texts: &[&str]) {
     fail_over(regions);
 }
 
-fn reconnect(regions: &mut Regions) {
+pub(super) fn reconnect(regions: &mut Regions) {
     regions.drops = |_| false;
     regions.connect();
     run(regions, 8);
@@ -29,7 +29,7 @@ fn reconnect(regions: &mut Regions) {
 }
 
 /// The messages that East holds afterwards.
-fn late(regions: &mut Regions, op: LateOp) -> Vec<(HoldReason, u64)> {
+pub(super) fn late(regions: &mut Regions, op: LateOp) -> Vec<(HoldReason, u64)> {
     regions.brokers[EAST].replies();
     let mut replies = regions.brokers[EAST].topic_op(TopicOp::Late(op));
     run(regions, 2);

@@ -3,6 +3,7 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::publishing::Publishing;
+use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::ClientEvent;
 use context::limits::journal::ENTRY_OVERHEAD_BYTES;
@@ -37,6 +38,7 @@ impl Publishing {
         publish: Publish,
         charge: Charge,
         log: &mut TopicLog,
+        links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
         let Publish { messages, bytes, is_idempotent } = publish;
@@ -62,7 +64,8 @@ impl Publishing {
         let is_full = appender.pending() >= PENDING_ENTRIES_MAX || appender.pending_bytes() >= PENDING_BYTES_MAX;
         let waits_for_adds = is_full && !is_object;
         let waits_for_checkpoint = !is_idempotent && log.awaits_first_checkpoint();
-        if waits_for_adds || waits_for_checkpoint {
+        let waits_for_standby = !links.admit_offsets(self.queue.next_index + u64::from(messages), log, env);
+        if waits_for_adds || waits_for_checkpoint || waits_for_standby {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
 

@@ -401,7 +401,7 @@ impl Links {
             return Confirmed { is_exempt: self.declined.contains(region), ..Confirmed::default() };
         };
         let known = Confirmed { is_exempt: link.is_catching_up, ..Confirmed::default() };
-        let Some(sender) = &link.sender else { return known };
+        let Some(sender) = link.sender.as_ref().filter(|_| !link.standby.is_given_up) else { return known };
         Confirmed { up_to: sender.resume().mark_delete, waiting_since_ms: sender.waiting_since_ms(), ..known }
     }
 }

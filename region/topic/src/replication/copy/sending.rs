@@ -9,12 +9,13 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/copies.rs` checks I1 and I2.
 
+use super::retention::acknowledged;
 use super::update::{Announcement, Header, Update};
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::copy::PrimaryState;
 use crate::replication::links::{Links, send};
-use base::{Mono, RegionId, RegionName, earliest};
+use base::{Mono, Position, RegionId, RegionName, earliest};
 use context::outbox::{BARRIER_RETRY_INTERVAL, Progress, next_ticket};
 use link::copy::channel::{ChannelSender, Confirmation, MessageEnd};
 use managed::CursorId;
@@ -27,6 +28,15 @@ use wire::region::RegionFrame;
 /// The least time between two updates. Each costs the standby a write.
 const UPDATE_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The state of the log when an update was taken.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Taken {
+    at: Mono,
+    /// All copied cursors had passed this position.
+    pub(super) acknowledged: Position,
+    pub(super) end_offset: u64,
+}
+
 /// An update that waits for its barrier (I1).
 #[derive(Debug)]
 struct Held {
@@ -36,7 +46,7 @@ struct Held {
     ticket: u64,
     /// When the barrier is requested again; `None` once it is passed.
     request_at: Option<Mono>,
-    since: Mono,
+    taken: Taken,
 }
 
 /// One standby, during one attempt of its link.
@@ -54,10 +64,10 @@ struct Standby {
     announcement: MessageEnd,
     /// The message with the topic's identity (I3).
     introduction: MessageEnd,
-    /// The updates that are sent and not stored, each with the time at which it was taken.
-    unconfirmed: VecDeque<(MessageEnd, Mono)>,
-    /// That time of the last stored one.
-    confirmed_at: Option<Mono>,
+    /// The updates that are sent and not stored.
+    unconfirmed: VecDeque<(MessageEnd, Taken)>,
+    /// The last stored one.
+    confirmed: Option<Taken>,
     /// As of the last update; `None` before the snapshot.
     state: Option<PrimaryState>,
     held: Option<Box<Held>>,
@@ -113,8 +123,8 @@ impl Standbys {
         let Some(standby) = self.named(from).filter(|standby| standby.link == link) else { return false };
         let was_stored = standby.channel.is_stored(standby.announcement);
         standby.channel.handle_confirmation(confirmation);
-        while let Some((_, taken_at)) = standby.unconfirmed.pop_front_if(|(end, _)| standby.channel.is_stored(*end)) {
-            standby.confirmed_at = Some(taken_at);
+        while let Some((_, taken)) = standby.unconfirmed.pop_front_if(|(end, _)| standby.channel.is_stored(*end)) {
+            standby.confirmed = Some(taken);
         }
         base::release_if_empty(&mut standby.unconfirmed);
         !was_stored && standby.channel.is_stored(standby.announcement)
@@ -133,16 +143,22 @@ impl Standbys {
         standby.is_some_and(|standby| standby.is_confirmed(log))
     }
 
+    /// The last update that a standby has stored in this attempt of its link.
+    pub(super) fn last_confirmed(&self, link: u64) -> Option<Taken> {
+        self.all.iter().find(|standby| standby.link == link)?.confirmed
+    }
+
     /// Whether a barrier may pass (I3). With `progress_at`, the standby must also have the progress of that time.
     pub(crate) fn passes_barrier(&self, region: &RegionName, progress_at: Option<Mono>, log: &TopicLog) -> bool {
         let Some(standby) = self.all.iter().find(|standby| standby.region == *region) else { return false };
-        let has_progress = progress_at.is_none() || standby.confirmed_at > progress_at || standby.is_confirmed(log);
+        let confirmed_at = standby.confirmed.map(|taken| taken.at);
+        let has_progress = progress_at.is_none() || confirmed_at > progress_at || standby.is_confirmed(log);
         has_progress && standby.channel.is_stored(standby.announcement.max(standby.introduction))
     }
 
     /// The standbys for whose barrier an update waits, and since when.
     pub(crate) fn held_since(&self) -> impl Iterator<Item = (&RegionName, Mono)> {
-        self.all.iter().filter_map(|standby| Some((&standby.region, standby.held.as_ref()?.since)))
+        self.all.iter().filter_map(|standby| Some((&standby.region, standby.held.as_ref()?.taken.at)))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -188,7 +204,7 @@ impl Standby {
             other_logs: 0,
             introduction,
             unconfirmed: VecDeque::new(),
-            confirmed_at: None,
+            confirmed: None,
             // A region of an older version never confirms it, and so gets no entries that it would misread.
             announcement: introduction,
             state: None,
@@ -237,7 +253,8 @@ impl Standby {
             producers: is_first.then(|| log.producer_state()).flatten().unwrap_or_default(),
         };
         let next_cursor = log.ledger().cursors().next_id();
-        self.held = Some(Box::new(Held { update, next_cursor, ticket: 0, request_at: Some(now), since: now }));
+        let taken = Taken { at: now, acknowledged: acknowledged(log), end_offset: view.end_offset };
+        self.held = Some(Box::new(Held { update, next_cursor, ticket: 0, request_at: Some(now), taken }));
         self.update_after = now + UPDATE_INTERVAL;
         true
     }
@@ -260,7 +277,7 @@ impl Standby {
         let Some(mut held) = self.held.take_if(is_released) else { return };
         // The update may delete a subscription that has been created again since (I2).
         held.update.header.announced = announcements(held.next_cursor, log);
-        self.unconfirmed.push_back((self.channel.push(held.update.encode()), held.since));
+        self.unconfirmed.push_back((self.channel.push(held.update.encode()), held.taken));
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::origin_offset;
+use crate::replication::copy::restricted::Recipient;
 use crate::replication::links::awaited::has_one_order;
 use crate::replication::links::{OutLink, values};
 use base::{EntryData, Position, RegionName};
@@ -28,7 +29,8 @@ impl OutLink {
         }
         if log.copy_role().is_some() {
             let synced = entries.into_iter().take_while(|entry| entry.position < log.first_unsynced());
-            return Some(synced.map(unchanged).collect());
+            let recipient = Recipient::of(region, log.name(), env.core);
+            return Some(synced.map(|entry| self.copy_of(entry, recipient.as_ref(), log)).collect());
         }
         if let Some(copying) = &mut self.copying {
             copying.observe(&entries, remote, log);
@@ -96,13 +98,20 @@ impl OutLink {
         // An empty result would tell the sender that the log has ended.
         if is_blocked && taken.is_empty() { None } else { Some(taken) }
     }
-}
 
-/// An entry for an exact copy.
-fn unchanged(Entry { position, data }: Entry) -> LinkEntry {
-    let head = StoredHead::decode(&data.head).ok();
-    let (messages_end, published_ms) = head.map_or((0, 0), |head| (head.index + 1, head.broker_timestamp_ms));
-    LinkEntry { position, data, forward: Forward::Yes, messages_end, published_ms }
+    /// An entry for an exact copy.
+    fn copy_of(&mut self, entry: Entry, recipient: Option<&Recipient<'_>>, log: &TopicLog) -> LinkEntry {
+        let Entry { position, mut data } = entry;
+        if recipient.is_some_and(|recipient| recipient.is_excluded_from(position, &data)) {
+            data = entry::placeholder::of(&data);
+            if !log.is_aborted(position) {
+                self.withheld = self.withheld.max(Some(position));
+            }
+        }
+        let head = StoredHead::decode(&data.head).ok();
+        let (messages_end, published_ms) = head.map_or((0, 0), |head| (head.index + 1, head.broker_timestamp_ms));
+        LinkEntry { position, data, forward: Forward::Yes, messages_end, published_ms }
+    }
 }
 
 fn to_link_entry(
