@@ -492,8 +492,12 @@ impl Appender {
 /// The ledger of the positions that a log gives to its own entries at this address. Its tenure is the owner's, or a later one if the
 /// log has copied entries that would be above it (I3).
 fn own_ledger(address: LedgerId, chain: &Chain, cx: &Context) -> LedgerId {
-    let last = chain.last_stored().ledger;
-    let ledger = address.with_tenure(cx.tenure.max(last.tenure()));
+    ledger_after(address.with_tenure(cx.tenure), chain.last_stored().ledger)
+}
+
+/// This ledger, in a later tenure if it needs that to follow `last`.
+pub(crate) fn ledger_after(ledger: LedgerId, last: LedgerId) -> LedgerId {
+    let ledger = ledger.with_tenure(ledger.tenure().max(last.tenure()));
     if ledger > last { ledger } else { ledger.with_tenure(last.tenure().next()) }
 }
 

@@ -342,8 +342,12 @@ fn send(
     let record = env.store.record();
     let row = record.ledger(ledger)?;
     let before = env.chain.previous(row.first_position());
-    let previous = record.ledger_at(before).map(|previous| previous.id).filter(|previous| *previous < ledger);
-    let description = LedgerDescription { previous, ..record.describe(&env.cx.key, row, row.closed_ms?) };
+    let previous = record.ledger_at(before).filter(|previous| previous.id < ledger);
+    let description = LedgerDescription {
+        previous: previous.map(|previous| previous.id),
+        previous_entries: previous.filter(|_| row.first.is_some()).map(|previous| previous.entries),
+        ..record.describe(&env.cx.key, row, row.closed_ms?)
+    };
     let id = env.cx.request_id();
     let job = Job { destination: Arc::clone(&rule.destination), description };
     env.fx.push(ManagedEffect::Offload { id, request: request(Box::new(job)) });

@@ -464,8 +464,11 @@ impl ManagedRecord {
         let mut offloaded = self.offloaded();
         ledgers.iter().filter_map(|ledger| self.ledger(*ledger)).for_each(|ledger| offloaded.remove(ledger, writes));
         self.marks.iter_mut().for_each(|marks| marks.offloaded = offloaded);
-        if let Some(restored) = &mut self.restored {
-            restored.aborted.retain(|(ledger, _)| ledgers.binary_search(ledger).is_err());
+        if let Some(mut restored) = self.restored.take() {
+            for row in ledgers.iter().filter_map(|ledger| self.ledger(*ledger)) {
+                restored.forget_aborted(row);
+            }
+            self.restored = Some(restored);
         }
     }
 

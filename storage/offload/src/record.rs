@@ -244,6 +244,9 @@ pub struct LedgerDescription {
     /// The position of its first entry, if that is not entry 0 of `ledger`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first: Option<base::Position>,
+    /// With `first`: the number of entries that `previous` had then. Its object has more if a cut has removed some (ADR 0065).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_entries: Option<u64>,
     pub entries: u64,
     /// Their size as stored, with the tags of encryption.
     pub bytes: u64,
@@ -262,6 +265,23 @@ pub struct LedgerDescription {
 }
 
 impl LedgerDescription {
+    /// The position of its first entry.
+    pub fn first_position(&self) -> base::Position {
+        self.first.unwrap_or_else(|| base::Position::new(self.ledger, 0))
+    }
+
+    /// How many of its entries are at or before a position.
+    pub fn entries_up_to(&self, last: base::Position) -> u64 {
+        let first = self.first_position();
+        match first.ledger.cmp(&last.ledger) {
+            std::cmp::Ordering::Less => self.entries,
+            std::cmp::Ordering::Equal => {
+                last.entry.count().saturating_sub(first.entry.0.cast_unsigned()).min(self.entries)
+            }
+            std::cmp::Ordering::Greater => 0,
+        }
+    }
+
     /// The loss that has this entry.
     pub fn loss_of(&self, entry: u64) -> Option<&Loss> {
         self.lost.iter().find(|loss| loss.entries().contains(&entry))

@@ -118,6 +118,25 @@ fn a_long_history_is_attached_in_parts_to_a_loaded_topic_and_only_once() {
 }
 
 #[test]
+fn the_entries_of_an_exact_copy_keep_their_positions() {
+    let mut fixture = region();
+    let copied = LedgerId::compose(RegionId(2), 5).with_tenure(base::Tenure(32));
+    let mut body = history(&mut fixture, 1, 0..2);
+    for (part, first) in [0, 3].into_iter().enumerate() {
+        body["ledgers"][part]["description"]["first"] = json!(base::Position::new(copied, first));
+    }
+    assert_eq!(attached(&mut fixture, &body), (2, true));
+    assert_eq!(attached(&mut fixture, &body), (0, true));
+    assert_eq!(ledgers(&mut fixture), [copied]);
+    let is_shown = |entry| fixture.exec(Get, &format!("{TOPIC}/ledger/{copied}/entry/{entry}"), "").status == 200;
+    assert_eq!([0, 1, 2, 3, 4, 5].map(is_shown), [true, false, true, true, false, true]);
+
+    let renumbered = history(&mut fixture, 3, 2..3);
+    assert_eq!(attached(&mut fixture, &renumbered), (1, false));
+    assert!(matches!(ledgers(&mut fixture)[..], [first, second] if first == copied && second > first));
+}
+
+#[test]
 fn i4_a_ledger_of_which_the_source_has_more_than_its_copy_is_refused() {
     for source_region in [1, 2] {
         let mut fixture = region();
@@ -269,6 +288,7 @@ fn a_loss_outside_the_restored_ledgers_is_recorded_under_an_id_that_is_not_used_
         let source = managed::SourceLog {
             created_ms: 7,
             trimmed: base::Position::EARLIEST,
+            trimmed_address: None,
             freed: base::Position::EARLIEST,
             next_index: 3 + (1 << 32),
             sets: Vec::new(),

@@ -190,7 +190,7 @@ fn read_records(restore: Restore, ids: Vec<LedgerId>, tries: u32) -> Next {
             let first = restore.ledgers.first().map(|ledger| &ledger.description);
             match log.restored() {
                 Some(restored) if first.is_none_or(|first| restored.covers(first)) => Err(changed),
-                Some(restored) if restored.last.ledger >= ids[0] => renumber(restore, tries),
+                Some(restored) if restored.last_address().ledger >= ids[0] => renumber(restore, tries),
                 Some(_) | None => commit(context, restore, ids, &topic, (log, stored.version), tries),
             }
         })

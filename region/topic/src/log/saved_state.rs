@@ -8,7 +8,7 @@
 //! **Tests**  `region/broker/src/topic_tests/saved_state.rs`.
 
 use super::TopicLog;
-use base::{LedgerId, Mono, Position, RequestId, TxnId};
+use base::{Mono, RequestId, TxnId};
 use managed::{CursorId, CursorKind};
 use offload::OffloadRequest;
 use offload::checkpoint::{SavedSubscription, StateUpdate, TopicState};
@@ -119,7 +119,7 @@ impl TopicLog {
         // Another region's transactions are not among the open ones.
         let last = if self.undecided().is_some() { stable } else { self.chain().last_confirmed() };
         // The objects of offloaded ledgers list their aborted entries.
-        let unstored = Position::new(LedgerId(store.record().offloaded().stored.0 + 1), 0);
+        let unstored = store.record().end_of(store.record().offloaded().stored);
         let durable = cursors.into_iter().filter_map(|id| self.ledger.cursor(id));
         let subscriptions =
             durable.filter(|cursor| cursor.kind() == CursorKind::Durable).map(|cursor| SavedSubscription {

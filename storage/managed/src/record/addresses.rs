@@ -34,7 +34,7 @@ impl LedgerRecord {
     }
 
     /// The address of one of its positions.
-    pub(crate) fn address_of(&self, position: Position) -> Position {
+    pub fn address_of(&self, position: Position) -> Position {
         Position::new(self.id, position.entry.0 - self.first_position().entry.0)
     }
 }
@@ -82,7 +82,7 @@ impl ManagedRecord {
     }
 
     /// The last stored ledger that was trimmed.
-    pub(crate) fn trimmed_address(&self) -> LedgerId {
+    pub fn trimmed_address(&self) -> LedgerId {
         self.addresses.as_ref().map_or(self.trimmed.ledger, |addresses| addresses.trimmed)
     }
 

@@ -4,12 +4,14 @@
 //! - I1  restored ledgers precede all others, and are released from the start.
 //! - I2  a restore raises the epoch, so that an owner of the shorter log can change nothing and opens it again.
 //! - I3  positions of the source, which its compacted log and its trim marks have, are used only if its ledgers keep their ids.
+//!   The entries then keep their positions too, also those of an exact copy, which differ from their addresses.
 //!
 //! **Out of scope**  Ledger ids, locations and the transaction (crate `admin`).
 
+use crate::record::addresses::{Addresses, position_in};
 use crate::record::attached::{AttachedChange, AttachedSet, SetName};
 use crate::record::{LedgerRecord, LedgerStart, ManagedRecord, NO_TIME};
-use base::{Epoch, LedgerId, Loss, LossKind, NodeId, Position};
+use base::{EntryId, Epoch, LedgerId, Loss, LossKind, NodeId, Position};
 use bytes::Bytes;
 use ledger::{LedgerMetadata, LedgerState, ReplicationConfig};
 use meta_api::Write;
@@ -33,6 +35,12 @@ fn is_at_or_before(description: &LedgerDescription, (ledger, closed_ms): SourceL
     }
 }
 
+/// The position of the first entry of a ledger that is restored as `id`, after the entry `last` (I3).
+fn first_position(id: LedgerId, description: &LedgerDescription, last: Position) -> Position {
+    let kept = description.first.filter(|first| id == description.ledger && *first > last);
+    kept.unwrap_or_else(|| Position::new(crate::append::ledger_after(id, last.ledger), 0))
+}
+
 /// What an owner needs to know of the last restored entry, so that it opens the log without the object store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoredEnd {
@@ -49,12 +57,15 @@ pub struct Restored {
     pub created_ms: u64,
     /// The last restored entry.
     pub last: Position,
+    /// Its address, if that differs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    address: Option<Position>,
     pub end: RestoredEnd,
     /// The ledger of that entry.
     source: SourceLedger,
     /// Neighbours between which the source may have had other ledgers. The first gap precedes all restored ledgers.
     gaps: Vec<[SourceLedger; 2]>,
-    /// The first and last entry of each aborted run, for the ledgers that have some and are not trimmed.
+    /// The first and last entry of each aborted run, for the stored ledgers that have some and are not trimmed. They are positions.
     pub aborted: Vec<(LedgerId, Vec<(i64, i64)>)>,
 }
 
@@ -64,6 +75,9 @@ pub struct SourceLog {
     /// Identifies the incarnation of its topic.
     pub created_ms: u64,
     pub trimmed: Position,
+    /// The last stored ledger that was trimmed, if the log's positions have differed from its addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trimmed_address: Option<LedgerId>,
     pub freed: Position,
     pub next_index: u64,
     /// The attached sets that cannot be rebuilt.
@@ -71,6 +85,13 @@ pub struct SourceLog {
     /// The losses in ledgers that are not restored.
     #[serde(default)]
     pub lost: Vec<Loss>,
+}
+
+impl SourceLog {
+    /// The last stored ledger that was trimmed.
+    pub fn last_trimmed(&self) -> LedgerId {
+        self.trimmed_address.unwrap_or(self.trimmed.ledger)
+    }
 }
 
 /// What one transaction of a restore adds to a log.
@@ -91,7 +112,26 @@ pub struct Addition<'a> {
 impl Restored {
     /// Whether its messages have the ids that they had in the source.
     pub fn keeps_ids(&self) -> bool {
-        self.last.ledger == self.source.0
+        self.last_address().ledger == self.source.0
+    }
+
+    pub fn last_address(&self) -> Position {
+        self.address.unwrap_or(self.last)
+    }
+
+    /// The aborted runs of a stored ledger.
+    fn aborted_in(&self, row: &LedgerRecord) -> Option<usize> {
+        let positions = row.first_position()..=row.last_position();
+        let is_of_row = |(ledger, runs): &(LedgerId, Vec<(i64, i64)>)| {
+            runs.first().is_some_and(|(first, _)| positions.contains(&Position::new(*ledger, *first)))
+        };
+        self.aborted.iter().position(is_of_row)
+    }
+
+    pub(super) fn forget_aborted(&mut self, row: &LedgerRecord) {
+        if let Some(index) = self.aborted_in(row) {
+            self.aborted.remove(index);
+        }
     }
 
     /// Whether the restore has passed this ledger.
@@ -122,13 +162,17 @@ impl ManagedRecord {
         // The copy may have another id.
         let is_copy = |row: &&LedgerRecord| row.start.is_some_and(|at| Some(at.index()) == description.first_index);
         let earlier = || self.ledgers.iter().find(is_copy).map_or(description.ledger, |row| row.id);
-        let id = if is_last { restored.last.ledger } else { earlier() };
+        let id = if is_last { restored.last_address().ledger } else { earlier() };
 
-        let has_grown = is_last && description.entries > restored.last.entry.count();
+        let has_grown = is_last && description.entries > restored.last_address().entry.count();
         let is_found = |entry| entry < description.entries && description.loss_of(entry).is_none();
         let mut losses = self.losses().iter().filter(|loss| loss.kind == LossKind::Messages && loss.ledger == id);
         let size = |runs: &[(i64, i64)]| runs.iter().map(|(first, last)| last - first + 1).sum::<i64>();
-        let hidden = restored.aborted.iter().find(|(ledger, _)| *ledger == id).map_or(0, |(_, runs)| size(runs));
+        let aborted = match self.ledger(id) {
+            Some(row) => restored.aborted_in(row),
+            None => restored.aborted.iter().position(|(ledger, _)| *ledger == id && description.first.is_none()),
+        };
+        let hidden = aborted.map_or(0, |index| size(&restored.aborted[index].1));
         has_grown || losses.any(|loss| is_found(loss.first_entry)) || hidden > size(&description.topic.aborted)
     }
 
@@ -145,6 +189,7 @@ impl ManagedRecord {
             ledger: ledger.id,
             previous: None,
             first: ledger.first.as_deref().copied(),
+            previous_entries: None,
             entries: ledger.entries,
             bytes: ledger.bytes,
             closed_ms,
@@ -177,6 +222,7 @@ impl ManagedRecord {
         SourceLog {
             created_ms,
             trimmed: self.trimmed,
+            trimmed_address: self.addresses.as_ref().map(|addresses| addresses.trimmed),
             freed: self.freed,
             next_index: self.next_index,
             sets,
@@ -200,6 +246,7 @@ impl ManagedRecord {
         let none = || Restored {
             created_ms: 0,
             last: Position::EARLIEST,
+            address: None,
             end: RestoredEnd::default(),
             source: Default::default(),
             gaps: Vec::new(),
@@ -215,7 +262,7 @@ impl ManagedRecord {
         for loss in addition.source.into_iter().flat_map(|source| &source.lost) {
             // This log may later get a ledger with the source's id (I3), so the loss is recorded after the restored entries.
             let is_moved = !addition.keeps_ids && loss.kind == LossKind::Messages;
-            let end = restored.last;
+            let end = restored.last_address();
             let at_end = Loss { ledger: end.ledger, first_entry: end.entry.count(), last_entry: None, ..*loss };
             losses.push(if is_moved { at_end } else { *loss });
         }
@@ -243,7 +290,8 @@ impl ManagedRecord {
     }
 
     fn append_restored(&mut self, id: LedgerId, description: &LedgerDescription, restored: &mut Restored) {
-        assert!(id > restored.last.ledger, "Restored I1: ledger ids ascend");
+        assert!(id > restored.last_address().ledger, "Restored I1: ledger ids ascend");
+        let first = first_position(id, description, restored.last);
         let LedgerDescription { ledger, entries, bytes, closed_ms, key, ref topic, .. } = *description;
         let time_ms = description.first_ms.and_then(NonZeroU64::new).unwrap_or(NO_TIME);
         let start = description.first_index.map(|index| LedgerStart(index, time_ms));
@@ -255,7 +303,7 @@ impl ManagedRecord {
             bookies: [].into(),
             key,
             start,
-            first: None,
+            first: (first != Position::new(id, 0)).then(|| Box::new(first)),
         };
         let offloaded = &mut self.marks.get_or_insert_default().offloaded;
         offloaded.intended = id;
@@ -269,21 +317,28 @@ impl ManagedRecord {
         }
         restored.created_ms = topic.created_ms;
         restored.source = (ledger, closed_ms);
-        restored.last = Position::new(id, entries.cast_signed() - 1);
-        restored.aborted.extend((!topic.aborted.is_empty()).then(|| (id, topic.aborted.clone())));
-        self.ledgers.push(row);
+        restored.last = row.last_position();
+        restored.address = row.first.is_some().then(|| row.address_of(restored.last));
+        let shift = |entry| position_in(first, EntryId(entry)).entry.0;
+        let aborted: Vec<_> = topic.aborted.iter().map(|&(from, to)| (shift(from), shift(to))).collect();
+        restored.aborted.extend((!aborted.is_empty()).then_some((first.ledger, aborted)));
+        self.push_ledger(row);
     }
 
     /// Takes over the marks of what the source has trimmed and freed.
     fn adopt_positions(&mut self, source: &SourceLog, restored: &mut Restored) {
         // A ledger that the source has trimmed since an earlier restore stays. The first gap ends with the oldest ledger.
         let oldest = restored.gaps.first().map(|[_, (oldest, _)]| *oldest);
-        if oldest.is_none_or(|oldest| source.trimmed.ledger < oldest) {
-            self.trimmed = self.trimmed.max(source.trimmed);
+        if oldest.is_none_or(|oldest| source.last_trimmed() < oldest) && source.trimmed > self.trimmed {
+            self.trimmed = source.trimmed;
+            if source.trimmed_address.is_some() || self.addresses.is_some() {
+                self.addresses = Some(Box::new(Addresses { trimmed: source.last_trimmed() }));
+            }
         }
         if restored.last < self.trimmed {
             restored.last = self.trimmed;
-            restored.source.0 = self.trimmed.ledger;
+            restored.address = source.trimmed_address.map(|ledger| Position::new(ledger, self.trimmed.entry.0));
+            restored.source.0 = source.last_trimmed();
         }
         self.freed = self.freed.max(source.freed.min(restored.last));
     }

@@ -24,6 +24,16 @@ impl Ledger {
         Self { description, stored, undecided: 0 }
     }
 
+    /// Hides the entries after the first `kept`: a cut has removed them from the source's log, and not from the object.
+    pub(super) fn hide_cut_entries(&mut self, kept: u64) {
+        let description = &mut self.description;
+        if kept < description.entries {
+            let mut hidden = std::mem::take(&mut description.topic.aborted);
+            hidden.push((kept.cast_signed(), description.entries.cast_signed() - 1));
+            description.topic.aborted = super::logs::join_runs(hidden);
+        }
+    }
+
     pub(super) fn pieces(&self) -> Option<&Pieces> {
         match &self.stored {
             Stored::Offloaded(_) => None,

@@ -98,7 +98,7 @@ impl Logs {
             let record = ManagedRecord::read(stored);
             if let Some(record) = &record {
                 listed.extend(record.listed_ledgers());
-                let ledgers = record.listed_ledgers().chain([record.trimmed.ledger]);
+                let ledgers = record.listed_ledgers().chain([record.trimmed_address()]);
                 highest_counter = ledgers.map(LedgerId::counter).fold(highest_counter, u64::max);
             }
             // The deletion of a topic removes its two records one after the other.
@@ -229,7 +229,8 @@ impl Logs {
         is_borrowed: bool,
         lacks: &mut Vec<String>,
     ) -> Vec<usize> {
-        if let Some(last) = self.image.state(&log.key, log.topic.created_ms).map(|state| state.last)
+        if let Some(last) =
+            self.image.state(&log.key, log.topic.created_ms).and_then(|state| log.address_of(state.last))
             && let Some(pieces) = self.pieces.get_mut(&last.ledger)
         {
             pieces.confirm(last.entry.count());
@@ -279,7 +280,11 @@ impl Logs {
             match stored {
                 Some(stored) => {
                     description.previous = previous.replace(description.ledger);
-                    ledgers.insert(row.id, Ledger::new(description, stored));
+                    let mut ledger = Ledger::new(description, stored);
+                    if row.closed_ms.is_some() {
+                        ledger.hide_cut_entries(row.entries);
+                    }
+                    ledgers.insert(row.id, ledger);
                 }
                 None if is_empty || is_given_up => (),
                 None => absent.push(at),
@@ -312,7 +317,7 @@ impl Logs {
 
         let is_elsewhere = |loss: &&Loss| {
             loss.kind == LossKind::Messages
-                && loss.ledger > source.trimmed.ledger
+                && loss.ledger > source.last_trimmed()
                 && !ledgers.contains_key(&loss.ledger)
         };
         source.lost = log.record.losses().iter().filter(is_elsewhere).copied().collect();
@@ -339,7 +344,8 @@ impl Logs {
         let mut source = self.source_of(&log, ledgers, absent);
 
         let state = self.image.state(&log.key, log.topic.created_ms).cloned();
-        let newest = log.chain.last().map(|row| row.id).max(ledgers.keys().next_back().copied());
+        let offloaded = ledgers.last_key_value().map(|(id, last)| last.description.first.map_or(*id, |at| at.ledger));
+        let newest = log.chain.last().map(|row| row.first_position().ledger).max(offloaded);
         let is_beyond_end = |known: &Position| {
             known.entry.count() > 0 && Some(known.ledger) > newest && *known > source.trimmed.max(source.freed)
         };
@@ -359,6 +365,7 @@ impl Logs {
         }
         if !has_valid_positions {
             source.trimmed = Position::EARLIEST;
+            source.trimmed_address = None;
             source.freed = Position::EARLIEST;
         }
 
@@ -426,7 +433,7 @@ fn lose_end(description: &mut LedgerDescription, now_ms: u64) {
 /// Like [`lose_end`], for a log without ledgers.
 fn lose_later_ledgers(log: &mut SourceLog, now_ms: u64) {
     let entries = log.trimmed.entry.count()..u64::MAX;
-    log.lost.push(recorded(LossKind::Messages, log.trimmed.ledger, &entries, now_ms));
+    log.lost.push(recorded(LossKind::Messages, log.last_trimmed(), &entries, now_ms));
     log.next_index = index_after_ledger(Some(log.next_index));
 }
 
@@ -508,7 +515,13 @@ impl Log {
 
     /// The last ledger that it has had.
     fn newest(&self) -> LedgerId {
-        self.chain.last().map_or(self.record.trimmed.ledger, |ledger| ledger.id)
+        self.chain.last().map_or_else(|| self.record.trimmed_address(), |ledger| ledger.id)
+    }
+
+    /// `None` unless the chain has the ledger of this position.
+    fn address_of(&self, position: Position) -> Option<Position> {
+        let row = self.chain.iter().rfind(|row| row.first_position() <= position)?;
+        (row.first_position().ledger == position.ledger).then(|| row.address_of(position))
     }
 
     /// The offset of the first message in a row of the chain.
@@ -519,14 +532,20 @@ impl Log {
     /// An open ledger counts as closed when the checkpoints end.
     fn describe(&self, name: &TopicName, row: &LedgerRecord, image: &Image) -> LedgerDescription {
         let saved = image.state(&self.key, self.topic.created_ms).into_iter().flat_map(|state| &state.aborted);
-        let saved = saved.filter(|(ledger, ..)| *ledger == row.id).map(|(_, first, last)| (*first, *last));
+        let start = row.first_position();
+        let saved = saved.filter(|(ledger, ..)| *ledger == start.ledger).map(|(_, first, last)| (*first, *last));
         let restored = self.record.restored().into_iter().flat_map(|restored| &restored.aborted);
-        let restored = restored.filter(|(ledger, _)| *ledger == row.id).flat_map(|(_, runs)| runs.iter().copied());
+        let restored =
+            restored.filter(|(ledger, _)| *ledger == start.ledger).flat_map(|(_, runs)| runs.iter().copied());
+        // The runs are positions, and may reach into other parts of the ledger.
+        let end = if row.closed_ms.is_some() { row.entries.cast_signed() - 1 } else { i64::MAX };
+        let in_row = |(first, last): (i64, i64)| ((first - start.entry.0).max(0), (last - start.entry.0).min(end));
+        let runs = saved.chain(restored).map(in_row).filter(|(first, last)| first <= last);
         let topic = TopicDescription {
             name: name.to_string(),
             created_ms: self.topic.created_ms,
             partitions: self.partitions,
-            aborted: join_runs(saved.chain(restored).collect()),
+            aborted: join_runs(runs.collect()),
             compacted: self.record.attached(SetName::Compacted).is_some(),
         };
         LedgerDescription { topic, ..self.record.describe(&self.key, row, row.closed_ms.unwrap_or(image.written_ms)) }

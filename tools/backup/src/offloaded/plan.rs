@@ -297,6 +297,13 @@ impl Plan {
             let skipped = all - ledgers.len();
             self.notes.push(format!("{topic}: skipping the ledgers of a deleted topic of this name ({skipped})"));
         }
+        for at in 1..ledgers.len() {
+            let LedgerDescription { previous, previous_entries, .. } = ledgers[at].description;
+            let before = &mut ledgers[at - 1];
+            if let Some(kept) = previous_entries.filter(|_| previous == Some(before.description.ledger)) {
+                before.hide_cut_entries(kept);
+            }
+        }
         for pair in ledgers.windows(2) {
             let before = &pair[0].description;
             let after = &pair[1].description;

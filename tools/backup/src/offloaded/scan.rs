@@ -11,7 +11,6 @@ use offload::LedgerDescription;
 use offload::checkpoint::{Image, TopicState};
 use offload::journal::{Copied, CopyRequest, CopyTarget};
 use serde_json::Value;
-use std::cmp::Ordering;
 use std::ops::Range;
 
 #[derive(Debug)]
@@ -88,12 +87,7 @@ impl Scan<'_> {
 /// The entries of a ledger in a journal that may belong to a transaction of which the saved state has no outcome.
 pub(super) fn unstable_entries(description: &LedgerDescription, state: Option<&TopicState>) -> Range<u64> {
     let stable = state.map_or(Position::EARLIEST, |state| state.stable);
-    let first = match description.ledger.cmp(&stable.ledger) {
-        Ordering::Less => description.entries,
-        Ordering::Equal => stable.entry.count().min(description.entries),
-        Ordering::Greater => 0,
-    };
-    first..description.entries
+    description.entries_up_to(stable)..description.entries
 }
 
 /// Hides those runs of transactions whose commit is not known (`logs` I3). Returns how many entries that are, without those known to be
@@ -106,7 +100,8 @@ pub(super) fn hide_undecided(
 ) -> u64 {
     let size = |runs: &[(i64, i64)]| runs.iter().map(|(first, last)| (last - first + 1).cast_unsigned()).sum::<u64>();
     let has_ended = |txn: &TxnId, first: i64| {
-        state.is_some_and(|state| Position::new(description.ledger, first) <= state.last && !state.open.contains(txn))
+        let is_known = |state: &TopicState| first.cast_unsigned() < description.entries_up_to(state.last);
+        state.is_some_and(|state| is_known(state) && !state.open.contains(txn))
     };
     let undecided = runs.iter().filter(|(txn, first, _)| !has_ended(txn, *first) && !image.is_committed(*txn));
     let mut aborted = description.topic.aborted.clone();

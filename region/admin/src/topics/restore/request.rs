@@ -135,7 +135,7 @@ impl Restore {
 
     /// The ids of the source that this region must never hand out, if the ledgers are to keep theirs.
     pub(super) fn source_ids(&self) -> impl Iterator<Item = LedgerId> {
-        let trimmed = self.rest.iter().map(|rest| rest.log.trimmed.ledger).filter(|id| *id != LedgerId::default());
+        let trimmed = self.rest.iter().map(|rest| rest.log.last_trimmed()).filter(|id| *id != LedgerId::default());
         // Otherwise the first ledger's id is higher.
         let trimmed = trimmed.filter(|_| self.ledgers.is_empty());
         let lost = self.rest.iter().flat_map(|rest| &rest.log.lost).map(|loss| loss.ledger);
@@ -307,6 +307,11 @@ pub(super) fn has_valid_losses(description: &LedgerDescription) -> bool {
     })
 }
 
+/// A later tenure and the ledger's other entries must fit behind it.
+fn is_valid_start(first: base::Position) -> bool {
+    first.ledger.tenure() < base::Tenure::MAX && (0..=u32::MAX.into()).contains(&first.entry.0)
+}
+
 fn end_of(data: &EntryData) -> Option<RestoredEnd> {
     let head = StoredHead::decode(&data.head).ok()?;
     let view = EntryView::of(data).ok()?;
@@ -335,6 +340,7 @@ impl Ledger {
         (1..=u32::MAX.into()).contains(&entries)
             && description.bytes >> 48 == 0
             && description.ledger.0 >> 48 == 0
+            && description.first.is_none_or(is_valid_start)
             && aborted_end.is_some_and(|end| end.cast_unsigned() <= entries)
             && has_valid_losses(description)
             && self.location.as_ref().map_or(is_dry_run, is_whole)

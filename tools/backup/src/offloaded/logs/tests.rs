@@ -239,6 +239,25 @@ fn i2_i4_gaps_and_ledgers_on_the_disks_are_reported_and_recorded() {
 }
 
 #[test]
+fn an_exact_copy_is_restored_without_its_cut_tail_and_its_saved_state_is_read_by_position() {
+    let mut bucket = Bucket::default();
+    let first = Position::new(LedgerId(3).with_tenure(base::Tenure(32)), 100);
+    let mut copied = row(11, None);
+    copied["first"] = json!(first);
+    bucket.put_log("t", &[row(10, Some(3)), copied], Position::EARLIEST);
+    bucket.offload("t", 10, CREATED_MS);
+    bucket.flush(11, 0..4);
+    bucket.save_state("t", Position::new(first.ledger, 101));
+
+    let plan = bucket.plan();
+    let [cut, open] = &plan.topics[&name("t")][..] else { panic!("{plan:?}") };
+    assert_eq!(cut.description.topic.aborted, [(3, 4)]);
+    assert_eq!((open.description.first, open.description.entries), (Some(first), 4));
+    assert_eq!(unstable_entries(&open.description, plan.rests[&name("t")].state.as_ref()), 2..4);
+    assert_eq!(plan.missing, [""; 0]);
+}
+
+#[test]
 fn ledgers_of_a_topic_on_the_disks_are_an_expected_loss() {
     let mut bucket = Bucket::default();
     let on_disks = json!({ "id": 20, "entries": 0, "bytes": 0, "closed_ms": null, "bookies": [], "start": [40, 1] });

@@ -56,6 +56,14 @@ fn only_keys_of_the_documented_form_are_ours() {
 }
 
 #[test]
+fn the_entries_that_the_next_ledger_knows_to_be_cut_are_hidden() {
+    let next = changed(whole("t", 2), |description| description.previous_entries = Some(7));
+    let plan = planner(vec![("1.0000", vec![whole("t", 1), next])]).finish(&OffloadRestoreOptions::default());
+    let hidden = plan.topics.values().flatten().map(|one| &one.description.topic.aborted[..]);
+    assert_eq!(Vec::from_iter(hidden), [&[(7, 9)][..], &[]]);
+}
+
+#[test]
 fn the_last_complete_upload_of_a_ledger_is_used_once() {
     let plan = planner(vec![
         ("a.0000", vec![section("t", 1, 0, 6)]),
