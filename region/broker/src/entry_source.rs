@@ -15,13 +15,13 @@ pub struct EntrySource {
 }
 
 impl Broker {
-    /// `None` unless the log of the consumer's topic has this position, and stores the entry at that address.
-    pub fn entry_source(&self, consumer: ConsumerKey, position: Position) -> Option<EntrySource> {
+    /// With the entry's address. `None` unless the log of the consumer's topic has this position.
+    pub fn entry_source(&self, consumer: ConsumerKey, position: Position) -> Option<(Position, EntrySource)> {
         let handle = self.clients.handles.consumers.get(consumer.conn, consumer.consumer_id)?;
         let log = self.topics.by_slot.get(&handle.slot)?.path.log.ledger();
         let record = log.chain().contains(position).then(|| log.store().record())?;
-        let ledger = record.ledger_at(position).filter(|ledger| ledger.first.is_none())?;
+        let ledger = record.ledger_at(position)?;
         let key = ledger.key.map(|params| (handle.topic.clone(), params));
-        Some(EntrySource { is_released: ledger.id <= record.offloaded().released, key })
+        Some((ledger.address_of(position), EntrySource { is_released: ledger.id <= record.offloaded().released, key }))
     }
 }

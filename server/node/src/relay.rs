@@ -222,7 +222,7 @@ impl Relay {
         &mut self,
         now: Mono,
         effect: ClientEffect,
-        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<EntrySource>,
+        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<(Position, EntrySource)>,
         fx: &mut Effects<RelayEffect>,
     ) {
         let locate = |origin: NodeId, consumer, position| {

@@ -180,7 +180,7 @@ impl OwnerSessions {
         &mut self,
         now: Mono,
         effect: ClientEffect,
-        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<EntrySource>,
+        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<(Position, EntrySource)>,
         links: &mut Links,
         fx: &mut Effects<RelayEffect>,
     ) {

@@ -25,6 +25,7 @@ pub(super) const FALLBACK_TIME: Duration = Duration::from_secs(30);
 pub(crate) struct Reference {
     /// The sum of [`ClientEvent::bytes`] of the session's events, up to and including this one.
     pub id: u64,
+    /// The entry's address on the bookies, which is not its position in an exact copy.
     pub position: Position,
     pub length: u32,
     /// CRC32C of the body as it is delivered, which differs from the stored one if the owner has converted it.
@@ -88,7 +89,7 @@ impl RetainedBodies {
         &mut self,
         now: Mono,
         event: &mut ToClient,
-        locate: impl FnOnce(u64, Position) -> Option<EntrySource>,
+        locate: impl FnOnce(u64, Position) -> Option<(Position, EntrySource)>,
     ) -> Option<Reference> {
         self.emitted_bytes += event.bytes();
         let (consumer_id, position, body) = event.delivery_parts().filter(|_| self.is_enabled)?;
@@ -96,8 +97,9 @@ impl RetainedBodies {
         if self.fallback_until.get(&position.ledger).is_some_and(|until| now < *until) {
             return None;
         }
-        let source = locate(consumer_id, position)?;
-        let reference = Reference { id: self.emitted_bytes, position, length, checksum: crc32c::crc32c(body), source };
+        let (address, source) = locate(consumer_id, position)?;
+        let checksum = crc32c::crc32c(body);
+        let reference = Reference { id: self.emitted_bytes, position: address, length, checksum, source };
         self.bodies.insert(reference.id, (position.ledger, std::mem::take(body)));
         Some(reference)
     }

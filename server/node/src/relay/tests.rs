@@ -122,7 +122,7 @@ impl Pair {
 
     fn broker(&mut self, effect: ClientEffect) {
         let now = self.now;
-        self.on(OWNER, |relay, fx| relay.handle_broker(now, effect, |_, _, _| Some(Default::default()), fx));
+        self.on(OWNER, |relay, fx| relay.handle_broker(now, effect, |_, _, at| Some((at, Default::default())), fx));
     }
 
     fn deliver(&mut self) {
