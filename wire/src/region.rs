@@ -20,6 +20,11 @@ pub use message::{RawRecord, RegionMessage};
 use base::{EntryData, Position, RegionId, RegionName, TopicName};
 use bytes::Bytes;
 
+/// The first byte of a [`RegionFrame::AckSync`] with late messages, and of its reply (ADR 0065).
+pub const LATE_MESSAGES_MARKER: u8 = 0x61;
+/// The first byte of a [`RegionFrame::AckSyncReply`] with a part of a compacted log, and of its request.
+pub const COMPACTED_VALUES_MARKER: u8 = 0x62;
+
 /// Version of this frame format, sent in [`RegionFrame::Hello`].
 pub const REGION_PROTOCOL_VERSION: u16 = 1;
 

@@ -1,6 +1,7 @@
 //! Rate limits of loaded topics (publish, dispatch, replication), composed with those of their namespace and tenant, and the
 //! tenants' fair shares where no rate applies.
 
+pub mod bulk_transfers;
 pub mod cpu;
 pub mod journal;
 pub mod key_indexes;
@@ -45,6 +46,7 @@ pub struct Limits {
     pub roles: RolePools,
     pub cpu: cpu::CpuShares,
     pub key_indexes: key_indexes::KeyIndexLimits,
+    pub bulk_transfers: bulk_transfers::BulkTransfers,
     pub subscribes: subscribes::SubscribeLimiter,
     lookups: RequestRates,
     connections: RequestRates,
@@ -93,6 +95,7 @@ impl Limits {
             roles: RolePools::default(),
             cpu: cpu::CpuShares::default(),
             key_indexes: key_indexes::KeyIndexLimits::default(),
+            bulk_transfers: bulk_transfers::BulkTransfers::default(),
             subscribes: subscribes::SubscribeLimiter::default(),
             lookups: RequestRates::new(|tenant| tenant.lookup_rate),
             connections: RequestRates::new(|tenant| tenant.connection_rate),
@@ -159,6 +162,7 @@ impl Limits {
         self.pools.leave(slot);
         self.exempt.remove(&slot);
         self.key_indexes.remove(slot);
+        self.bulk_transfers.end(slot);
         self.classes.detach(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
             self.publish.close(publish);

@@ -222,10 +222,10 @@ impl Rejoin {
         &mut self,
         from: (&RegionName, u64),
         request: value_frames::Request,
-        log: &mut TopicLog,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        self.value_source.handle_request(from, request, log, env);
+        self.value_source.handle_request(from, request, path, env);
     }
 
     pub(crate) fn handle_values(&mut self, response: value_frames::Response, log: &mut TopicLog, env: &TopicEnv<'_>) {

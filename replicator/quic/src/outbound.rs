@@ -13,7 +13,7 @@ use crate::tls::Protocol;
 use crate::{FrameSendError, SendErrorKind, SendStatus};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::mpsc;
-use wire::region::RegionFrame;
+use wire::region::{COMPACTED_VALUES_MARKER, LATE_MESSAGES_MARKER, RegionFrame};
 
 /// Overhead per frame.
 const FRAME_OVERHEAD_BYTES: u64 = 128;
@@ -165,6 +165,10 @@ impl Outbound {
 /// Control frames are never delayed by bulk data.
 fn class_of(frame: &RegionFrame) -> TrafficClass {
     match frame {
+        RegionFrame::AckSync { payload, .. } if payload.starts_with(&[LATE_MESSAGES_MARKER]) => TrafficClass::Links,
+        RegionFrame::AckSyncReply { payload, .. } if payload.starts_with(&[COMPACTED_VALUES_MARKER]) => {
+            TrafficClass::Links
+        }
         RegionFrame::Hello { .. }
         | RegionFrame::Opened { .. }
         | RegionFrame::Refused { .. }
@@ -265,6 +269,17 @@ mod tests {
             assert_eq!(outbound.send(1, told.clone()).unwrap(), SendStatus::Writable);
             assert_eq!(queues.control.len(), queued);
         }
+    }
+
+    #[test]
+    fn late_messages_and_compacted_values_do_not_delay_control_frames() {
+        let classes = |marker: u8| {
+            let payload = Bytes::from(vec![marker]);
+            let request = RegionFrame::AckSync { link: 1, payload: payload.clone() };
+            (class_of(&request), class_of(&RegionFrame::AckSyncReply { link: 1, payload }))
+        };
+        assert_eq!(classes(LATE_MESSAGES_MARKER), (TrafficClass::Links, TrafficClass::Control));
+        assert_eq!(classes(COMPACTED_VALUES_MARKER), (TrafficClass::Control, TrafficClass::Links));
     }
 
     fn non_persistent(bytes: usize) -> RegionFrame {

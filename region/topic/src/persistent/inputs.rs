@@ -251,7 +251,7 @@ impl Topic {
                 self.rejoin.or_default().handle_request((from, link), request, &mut self.path);
             }
             SyncMessage::Values(request) if self.is_ready() && self.path.replication.links.is_receiving(from, link) => {
-                self.rejoin.or_default().handle_value_request((from, link), request, &mut self.path.log, env);
+                self.rejoin.or_default().handle_value_request((from, link), request, &mut self.path, env);
             }
             message => self.path.handle_sync(from, link, message, env),
         }
@@ -281,8 +281,14 @@ impl Topic {
                 }
             }
             SyncReply::Progress(confirmation) => self.handle_progress_confirmation(from, link, confirmation, env),
-            SyncReply::Late(response) => self.rejoin.or_default().handle_response(response),
-            SyncReply::Values(response) => self.rejoin.or_default().handle_values(*response, &mut self.path.log, env),
+            SyncReply::Late(response) => {
+                env.limits.bulk_transfers.end(self.path.log.slot());
+                self.rejoin.or_default().handle_response(response);
+            }
+            SyncReply::Values(response) => {
+                env.limits.bulk_transfers.end(self.path.log.slot());
+                self.rejoin.or_default().handle_values(*response, &mut self.path.log, env);
+            }
             SyncReply::Formats | SyncReply::Unknown => (),
         }
     }

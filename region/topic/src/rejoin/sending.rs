@@ -243,7 +243,7 @@ impl Sending {
                 let is_forced = self.operator.is_some();
                 let subscriptions = if is_forced { Vec::new() } else { subscriptions(log) };
                 let request = Request { number: self.last_request, is_forced, subscriptions, entries };
-                Stage::Asking { request, repeated: RepeatedRequest::new(env.now.mono) }
+                Stage::Asking { request, repeated: RepeatedRequest::new(env.now.mono, 0) }
             }
         }
     }

@@ -15,7 +15,7 @@ use crate::log::TopicLog;
 use crate::log::requests::{Completion, Requester, Ticket};
 use crate::replication::copy::restricted::Recipient;
 use crate::replication::copy::value_frames::{Header, Request, Response};
-use crate::replication::links::send;
+use crate::replication::links::send_in;
 use base::{Mono, Position, RegionName};
 use bytes::Bytes;
 use managed::{AttachmentRequest, AttachmentResponse, SetCommit, SetName};
@@ -53,7 +53,7 @@ pub(super) struct ValueCopy {
 
 impl ValueCopy {
     pub(super) fn new(now: Mono) -> Self {
-        let stage = Stage::Asking(RepeatedRequest::new(now));
+        let stage = Stage::Asking(RepeatedRequest::new(now, READ_BYTES.into()));
         Self { stage, next: Request::default(), writer: SetWriter::new(SetName::Compacted) }
     }
 
@@ -77,7 +77,7 @@ impl ValueCopy {
         self.next = Request { entry: first.entry + entries.len() as u64, ..first };
         entries.into_iter().for_each(|entry| self.writer.push(entry));
         self.stage = if self.next.entry < total {
-            Stage::Asking(RepeatedRequest::new(env.now.mono))
+            Stage::Asking(RepeatedRequest::new(env.now.mono, READ_BYTES.into()))
         } else {
             Stage::Closing(state)
         };
@@ -124,6 +124,8 @@ impl ValueCopy {
 struct PendingResponse {
     ticket: Ticket,
     link: u64,
+    /// The response shares the bandwidth of the topic's own links.
+    group: u64,
     response: Response,
 }
 
@@ -136,9 +138,11 @@ impl ValueSource {
         &mut self,
         (from, link): (&RegionName, u64),
         asked: Request,
-        log: &mut TopicLog,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
+        let group = path.replication.links.group;
+        let log = &mut path.log;
         if !log.is_copy_primary() || self.0.contains_key(from) {
             return;
         }
@@ -152,12 +156,12 @@ impl ValueSource {
             Response { header, state: set.map(|set| set.state.clone()).unwrap_or_default(), entries: Vec::new() };
 
         let Some(ledger) = ledger else {
-            return send(env.out, from, RegionFrame::AckSyncReply { link, payload: response.encode() });
+            return send_in(group, env.out, from, RegionFrame::AckSyncReply { link, payload: response.encode() });
         };
         let read =
             AttachmentRequest::Read { ledger, first: first.entry, entries_max: READ_ENTRIES, bytes_max: READ_BYTES };
         let ticket = Ticket::Context(log.request_attachment(Requester::Rejoin, env.now, read));
-        self.0.insert(from.clone(), PendingResponse { ticket, link, response });
+        self.0.insert(from.clone(), PendingResponse { ticket, link, group, response });
     }
 
     pub(super) fn awaits(&self, ticket: Ticket) -> bool {
@@ -174,7 +178,7 @@ impl ValueSource {
         match entries.into_iter().map(|block| with_placeholders(block, is_restricted)).collect() {
             Ok(entries) => {
                 let payload = Response { entries, ..pending.response }.encode();
-                send(env.out, &to, RegionFrame::AckSyncReply { link: pending.link, payload });
+                send_in(pending.group, env.out, &to, RegionFrame::AckSyncReply { link: pending.link, payload });
             }
             Err(error) => env.out.alarm(format!("{} cannot be copied to region {to}: {error}", log.name())),
         }

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const MARKER: u8 = 0x61;
+const MARKER: u8 = wire::region::LATE_MESSAGES_MARKER;
 
 /// A subscription that the standby has. It may have been created too late to reach the primary.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use base::{EntryData, LedgerId};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-const MARKER: u8 = 0x62;
+const MARKER: u8 = wire::region::COMPACTED_VALUES_MARKER;
 
 /// A stored entry of a compacted log. The primary begins at the first one if it has another ledger now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
