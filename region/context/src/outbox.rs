@@ -102,6 +102,14 @@ impl Progress {
             _ => topic.records_transactions().then_some(Self::Commits),
         }
     }
+
+    /// Like [`Self::stored_in`], for a topic's place in the order of replication. For exact copies, the state of MQTT and AMQP has
+    /// the place of a function's.
+    pub fn ordered_as(topic: &base::TopicName, core: &crate::BrokerContext) -> Option<Self> {
+        let is_service_state =
+            || tenancy::ServiceTopic::is_state(topic) && core.log_copies(topic.namespace()).is_some();
+        Self::stored_in(topic).or_else(|| is_service_state().then_some(Self::FunctionState))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -76,7 +76,7 @@ impl Scope {
     /// For a topic of the scope's tenant.
     fn covers(&self, topic: &TopicName, core: &BrokerContext) -> bool {
         self.covers_namespace(topic.namespace(), core)
-            && Progress::stored_in(topic).map_or(Stage::Messages, Stage::of) < self.before
+            && Progress::ordered_as(topic, core).map_or(Stage::Messages, Stage::of) < self.before
     }
 
     fn namespaces(&self, core: &BrokerContext) -> Vec<NamespaceName> {

@@ -2,6 +2,7 @@
 
 mod absent_standby;
 mod conversion;
+mod levels;
 mod rejoin;
 mod restricted;
 mod transactions;

@@ -100,7 +100,7 @@ impl Topic {
         replication.links.handle_link_stored(log, env);
     }
 
-    /// Called when the topic's record is stored. An update may have changed it.
+    /// Called when the topic's record is stored, which an update may have changed, and at each deadline.
     pub(super) fn confirm_progress(&mut self, env: &mut TopicEnv<'_>) {
         if let Some(copies) = self.path.replication.copies.0.if_used() {
             copies.receiving.confirm_stored(&self.path.log, env);

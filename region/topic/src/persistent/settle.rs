@@ -273,6 +273,7 @@ impl Topic {
             self.fail_overdue(&reason, env);
         }
         self.path.on_links_deadline(env);
+        self.confirm_progress(env);
         self.path.replication.replicated.settle_drain(&mut self.path.log, &mut self.path.subs, env);
         self.path.publishing.queue.on_receipts_deadline(&self.path.log, env);
     }

@@ -38,6 +38,7 @@ pub(crate) struct Copies(pub(crate) LazyBox<CopyState>);
 impl Copies {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let state = self.0.as_used()?;
-        base::earliest(state.standbys.next_deadline(), state.retention.next_deadline())
+        let in_primary = base::earliest(state.standbys.next_deadline(), state.retention.next_deadline());
+        base::earliest(in_primary, state.receiving.next_deadline())
     }
 }

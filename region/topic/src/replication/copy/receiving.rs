@@ -8,12 +8,27 @@ use crate::replication::links::send;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::make_subscription;
 use api::client::Durability;
-use base::{RegionName, SubscriptionName};
+use base::{Mono, RegionName, SubscriptionName};
+use context::BrokerContext;
 use link::copy::channel::{ChannelReceiver, Chunk, MessageEnd};
 use managed::{Cursor, CursorError, Imported};
 use std::collections::VecDeque;
+use std::time::Duration;
 use subscription::env::SubId;
 use wire::region::RegionFrame;
+
+/// Topics are not told of new schemas.
+const SCHEMA_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The attempt then ends, because the primary may have deleted the schema before it was sent.
+const SCHEMA_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// An announced schema that this region's metadata lacks.
+#[derive(Clone, Copy, Debug)]
+struct AwaitedSchema {
+    version: u64,
+    poll_at: Mono,
+    until: Mono,
+}
 
 /// One attempt of the primary's link.
 #[derive(Debug)]
@@ -23,8 +38,9 @@ struct Attempt {
     channel: ChannelReceiver,
     /// The updates that are being written, each with the context of its write.
     storing: VecDeque<(u64, MessageEnd)>,
-    /// The last one that the log has stored, until the topic's record is stored too.
+    /// The last one that the log has stored, until the topic's record and its schema are stored too.
     stored: Option<MessageEnd>,
+    schema: Option<AwaitedSchema>,
 }
 
 impl Attempt {
@@ -50,7 +66,8 @@ impl Receiving {
     pub(crate) fn begin(&mut self, primary: &RegionName, link: u64) {
         if self.0.as_ref().is_none_or(|attempt| attempt.link != link) {
             let channel = ChannelReceiver::default();
-            self.0 = Some(Attempt { primary: primary.clone(), link, channel, storing: VecDeque::new(), stored: None });
+            let primary = primary.clone();
+            self.0 = Some(Attempt { primary, link, channel, storing: VecDeque::new(), stored: None, schema: None });
         }
     }
 
@@ -71,6 +88,9 @@ impl Receiving {
     ) -> Result<Followed, String> {
         let attempt = self.0.as_mut().filter(|attempt| attempt.primary == *from && attempt.link == link);
         let attempt = attempt.ok_or("this attempt has no receiver any more")?;
+        if let Some(schema) = attempt.schema.filter(|schema| schema.until <= env.now.mono) {
+            return Err(format!("schema version {} has not arrived", schema.version));
+        }
         let Some(message) = attempt.channel.handle_chunk(chunk) else {
             attempt.confirm(env);
             return Ok(Followed::default());
@@ -91,6 +111,11 @@ impl Receiving {
         };
         attempt.storing.push_back((ctx, attempt.channel.accept()));
 
+        if let Some(version) = header.schema.filter(|version| !has_schema(*version, log, env.core)) {
+            let now = env.now.mono;
+            attempt.schema =
+                Some(AwaitedSchema { version, poll_at: now + SCHEMA_POLL_INTERVAL, until: now + SCHEMA_WAIT_MAX });
+        }
         if header.identity.is_some_and(|identity| identity.get() != log.record().identity()) {
             log.update_record(env, |record| record.identity = header.identity);
         }
@@ -116,13 +141,27 @@ impl Receiving {
         }
     }
 
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        let schema = self.0.as_ref()?.schema?;
+        Some(schema.poll_at).filter(|at| *at <= schema.until)
+    }
+
     pub(crate) fn confirm_stored(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let Some(attempt) = &mut self.0 else { return };
-        if let Some(message) = attempt.stored.take_if(|_| log.is_record_stored()) {
+        attempt.schema.take_if(|schema| has_schema(schema.version, log, env.core));
+        if let Some(schema) = &mut attempt.schema {
+            schema.poll_at = env.now.mono + SCHEMA_POLL_INTERVAL;
+        } else if let Some(message) = attempt.stored.take_if(|_| log.is_record_stored()) {
             attempt.channel.record_stored(message);
             attempt.confirm(env);
         }
     }
+}
+
+/// A later erasure keeps the version from being stored.
+fn has_schema(version: u64, log: &TopicLog, core: &BrokerContext) -> bool {
+    let mut later = core.schemas.versions(log.name()).into_iter().flat_map(|versions| versions.range(version..));
+    later.any(|(own, stored)| *own == version || stored.is_erasure())
 }
 
 /// Creates and removes subscriptions. Returns those whose cursors are new or have changed.

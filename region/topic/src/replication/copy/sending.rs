@@ -4,7 +4,8 @@
 //!
 //! **Invariants**
 //! - I1  an update is sent only when the standby has everything that the tenant's topics had stored when it was taken.
-//! - I2  a standby has a subscription before any entry that was published after its creation. The announcement needs no barrier.
+//! - I2  a standby has a subscription or a schema before any entry that was published after its creation. The announcement needs no
+//!   barrier.
 //! - I3  a barrier passes the topic only when the standby has its identity and all announcements.
 //!
 //! **Tests**  `region/broker/src/topic_tests/copies.rs` checks I1 and I2.
@@ -16,6 +17,7 @@ use crate::log::TopicLog;
 use crate::log::copy::PrimaryState;
 use crate::replication::links::{Links, send};
 use base::{Mono, Position, RegionId, RegionName, earliest};
+use context::BrokerContext;
 use context::outbox::{BARRIER_RETRY_INTERVAL, Progress, next_ticket};
 use link::copy::channel::{ChannelSender, Confirmation, MessageEnd};
 use managed::CursorId;
@@ -60,6 +62,8 @@ struct Standby {
     next_cursor: CursorId,
     /// The number of other transaction logs that are announced.
     other_logs: usize,
+    /// The version of the last announced schema.
+    schema: Option<u64>,
     /// Entries wait until it is stored (I2).
     announcement: MessageEnd,
     /// The message with the topic's identity (I3).
@@ -87,7 +91,7 @@ impl Standbys {
     pub(crate) fn settle(&mut self, log: &mut TopicLog, links: &Links, env: &mut TopicEnv<'_>) {
         self.follow_links(log, links, env);
         for standby in &mut self.all {
-            standby.announce(log);
+            standby.announce(log, env.core);
             standby.release(log, links);
             if standby.take_update(env.now.mono, log) {
                 self.last_ticket = next_ticket(self.last_ticket, env.now.mono);
@@ -114,7 +118,7 @@ impl Standbys {
     ) -> bool {
         self.follow_links(log, links, env); // A link reads in the step in which it opens.
         let Some(standby) = self.named(region) else { return false };
-        standby.announce(log);
+        standby.announce(log, env.core);
         !standby.channel.is_stored(standby.announcement)
     }
 
@@ -202,6 +206,7 @@ impl Standby {
             channel,
             next_cursor: CursorId(0),
             other_logs: 0,
+            schema: None,
             introduction,
             unconfirmed: VecDeque::new(),
             confirmed: None,
@@ -215,14 +220,18 @@ impl Standby {
     }
 
     /// I2
-    fn announce(&mut self, log: &TopicLog) {
+    fn announce(&mut self, log: &TopicLog, core: &BrokerContext) {
         let first = std::mem::replace(&mut self.next_cursor, log.ledger().cursors().next_id());
         let mut header = Header { announced: announcements(first, log), ..Header::default() };
         if other_logs(log.ledger()).nth(self.other_logs).is_some() {
             header.other_logs = other_logs(log.ledger()).collect();
             self.other_logs = header.other_logs.len();
         }
-        if !header.announced.is_empty() || !header.other_logs.is_empty() {
+        let schema = latest_schema(log, core);
+        if std::mem::replace(&mut self.schema, schema) != schema {
+            header.schema = schema;
+        }
+        if !header.announced.is_empty() || !header.other_logs.is_empty() || header.schema.is_some() {
             self.announcement = self.channel.push(Update { header, ..Update::default() }.encode());
         }
     }
@@ -279,6 +288,14 @@ impl Standby {
         held.update.header.announced = announcements(held.next_cursor, log);
         self.unconfirmed.push_back((self.channel.push(held.update.encode()), held.taken));
     }
+}
+
+fn latest_schema(log: &TopicLog, core: &BrokerContext) -> Option<u64> {
+    // This runs after every input, and the lookup of a topic allocates.
+    if core.schemas.usage_of_namespace(log.name().namespace()).bytes == 0 {
+        return None;
+    }
+    Some(core.schemas.latest(log.name())?.version)
 }
 
 fn announcements(first: CursorId, log: &TopicLog) -> Vec<Announcement> {

@@ -31,6 +31,9 @@ pub(super) struct Header {
     /// The other namespaces whose transaction logs have used the topic. They are announced like subscriptions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) other_logs: Vec<NamespaceName>,
+    /// The version of the topic's new schema. The standby confirms the message only when its metadata has that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) schema: Option<u64>,
     /// The topic's identity, in the first message of an attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) identity: Option<NonZeroU64>,

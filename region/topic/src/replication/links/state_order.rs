@@ -1,4 +1,4 @@
-//! Holds a function's state, or a commit log, back until the standby has the messages that were stored before it (ADR 0042).
+//! Holds the state of a function or a service, or a commit log, back until the standby has the messages that were stored before it (ADR 0042).
 //!
 //! **Invariants**
 //! - I1  in a protected namespace's primary region, a link reads an entry of such a topic only after a barrier that began after the
@@ -31,7 +31,7 @@ impl StateOrder {
         env: &mut TopicEnv<'_>,
     ) -> Option<Mono> {
         let Some(progress) =
-            Progress::stored_in(log.name()).filter(|_| env.core.orders_progress(log.name().namespace()))
+            Progress::ordered_as(log.name(), env.core).filter(|_| env.core.orders_progress(log.name().namespace()))
         else {
             *order = None;
             return None;
