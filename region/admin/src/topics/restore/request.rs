@@ -103,6 +103,12 @@ impl Restore {
                 "{topic} has losses, which needs data format 20: upgrade every node"
             )));
         }
+        let is_copy = ledgers.iter().any(|ledger| ledger.description.first.is_some())
+            || rest.as_ref().is_some_and(|rest| rest.log.trimmed_address.is_some());
+        if is_copy && !context.core.is_format_21_enabled() {
+            let rule = format!("{topic} was copied between regions, which needs data format 21: upgrade every node");
+            return Err(ApiError::bad_value(rule));
+        }
         let log = keys::managed_ledger_key(&topic);
         for ledger in &mut ledgers {
             let id = ledger.description.ledger;
