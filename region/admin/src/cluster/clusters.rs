@@ -8,7 +8,7 @@ use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode, edit_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content, unset, without_nulls};
-use base::RegionName;
+use base::{NamespaceName, RegionName};
 use meta_api::Write;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -51,10 +51,27 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         let old: ClusterData = decode(found.ok_or_else(|| missing(&name))?, &key)?;
-        let data = merge(&name, &body, new.clone(), old)?;
+        let data = merge(&name, &body, new.clone(), old.clone())?;
         check(context, &name, &data)?;
+        if let Some(text) = disarming_warning(context, &name, &old, &data) {
+            call.warnings.add("disarmed failover", text);
+        }
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &data)?], response: no_content() })
     })
+}
+
+/// The warning for a change of another voter's record after which an automatic failover may no longer work.
+fn disarming_warning(context: &Context<'_>, name: &RegionName, old: &ClusterData, new: &ClusterData) -> Option<String> {
+    let namespace = first_failover_of(context, name).filter(|_| name != context.directory().cluster_name())?;
+    let is_removed = |url: fn(&ClusterData) -> &Option<String>| url(old).is_some() && url(new).is_none();
+    let effect = if (&old.replicator_url, &old.replicator_trust) != (&new.replicator_url, &new.replicator_trust) {
+        "may no longer work if the new replicatorUrl or replicatorTrust is wrong: check that with `meridian geo status`"
+    } else if is_removed(|data| &data.broker_service_url) || is_removed(|data| &data.broker_service_url_tls) {
+        "can no longer redirect clients there without the removed broker URL: register it again"
+    } else {
+        return None;
+    };
+    Some(format!("{name} votes on the automatic failover of namespace {namespace}, which {effect}"))
 }
 
 /// Pulsar's tools do not send Meridian's fields, so those keep their old values when omitted.
@@ -184,11 +201,16 @@ fn delete_records(name: RegionName) -> Next {
     })
 }
 
-/// A voter that is removed would still count towards the majority.
-pub(crate) fn require_no_voter(context: &Context<'_>, name: &RegionName) -> Result<(), ApiError> {
+/// The first namespace on whose running automatic failover a region or witness votes.
+fn first_failover_of<'a>(context: &'a Context<'_>, name: &RegionName) -> Option<&'a NamespaceName> {
     let votes =
         |record: &PrimaryRecord| record.running_failover().is_some_and(|auto| auto.settings.voters.contains(name));
-    context.directory().primaries(None).find(|(_, record)| votes(record)).map_or(Ok(()), |(namespace, _)| {
+    context.directory().primaries(None).find(|(_, record)| votes(record)).map(|(namespace, _)| namespace)
+}
+
+/// A voter that is removed would still count towards the majority.
+pub(crate) fn require_no_voter(context: &Context<'_>, name: &RegionName) -> Result<(), ApiError> {
+    first_failover_of(context, name).map_or(Ok(()), |namespace| {
         Err(ApiError::bad_value(format!(
             "{name} votes on the automatic failover of namespace {namespace}: run `meridian geo pause-failover` first"
         )))

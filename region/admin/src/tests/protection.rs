@@ -192,6 +192,19 @@ fn the_removal_of_the_last_standby_warns_that_the_automatic_failover_has_ended()
 }
 
 #[test]
+fn an_update_of_a_voter_warns_if_it_may_disarm_the_automatic_failover() {
+    let mut fixture = with_auto_failover();
+    let mut update = |cluster: &str, body: &str| {
+        fixture.ok(Post, &format!("/admin/v2/clusters/{cluster}"), body).warnings().concat()
+    };
+    assert_eq!(update("west", r#"{"brokerServiceUrl":"pulsar://moved:6650"}"#), "");
+    assert!(update("west", r#"{"serviceUrl":"http://west:8080"}"#).contains("can no longer redirect clients"));
+    let moved = r#"{"replicatorUrl":"quic://moved:6660"}"#;
+    assert!(update("witness", moved).contains("acme/orders, which may no longer work"));
+    assert_eq!(update("witness", moved), "");
+}
+
+#[test]
 fn the_check_the_status_and_the_console_get_the_same_verdict() {
     let mut fixture = with_auto_failover();
     let verdicts = fixture.get("/admin/v2/meridian/geo/failover?verdicts=true")["verdicts"]["acme/orders"].clone();
