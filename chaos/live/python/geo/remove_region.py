@@ -52,6 +52,7 @@ def retire_the_writer_of_the_record(east: Site, west: Site, north: Site) -> None
     # The command may be sent to the region that it removes.
     said = east.must("geo", "remove-region", "east")
     assert "continues with the voters north, west, witness" in said and "lowered to sync (1)" in said, said
+    assert "If this command is interrupted, it stays paused" in said, said
     assert_forgotten("east", [west, north])
     assert not serves(east)
     east.kill()
@@ -59,7 +60,8 @@ def retire_the_writer_of_the_record(east: Site, west: Site, north: Site) -> None
 
 
 def remove_a_lost_region(north: Site) -> None:
-    report = json.loads(north.must("geo", "remove-region", "west", "-o", "json"))
+    # The standard error follows, with the notice of the pause.
+    report = json.loads(north.must("geo", "remove-region", "west", "-o", "json").splitlines()[0])
     assert report["failovers"] == {NAMESPACE: {"effect": "noStandby"}}, report
     assert report["loweredDurability"][NAMESPACE] == {"mode": "async"} and not report["losses"]["isComplete"], report
     assert_forgotten("west", [north])

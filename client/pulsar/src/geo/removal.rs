@@ -7,6 +7,7 @@
 //! - R1  no policy or failover is changed before every remaining region has reported that it has no obstacle.
 //! - R2  every step can be repeated, so an interrupted run is finished by the next one. That one reports a failover that is still
 //!   paused, because it cannot tell whether the operator has paused it.
+//! - R3  the operator is told of the pauses before they begin, because a run that is killed can say nothing.
 
 mod losses;
 
@@ -102,6 +103,7 @@ pub async fn remove(
     require_no_obstacle(&removal, request)?; // R1
 
     let running = by_primary(&records, |_, record| record.running_failover().is_some());
+    announce_pauses(&running); // R3
     if let Err(failure) = pause_and_remove(&mut regions, &running, &removal.regions, removed).await {
         // This may fail for the same cause.
         let was_on = by_primary(&records, |_, record| !is_paused_by_operator(record));
@@ -258,6 +260,17 @@ fn require_no_obstacle(removal: &Removal, request: &RemovalRequest) -> Result<()
         return Err(refuse("everything", format!("{first}{more}"), remedy));
     }
     Ok(())
+}
+
+fn announce_pauses(running: &ByPrimary) {
+    let namespaces: Vec<_> = running.values().flatten().collect();
+    let Some(first) = namespaces.first() else { return };
+    let count = pluralize(namespaces.len() as u64, "namespace");
+    let text = format!(
+        "pausing the automatic failover of {count}, such as {first}. If this command is interrupted, it stays paused: run the \
+         command again, and then `meridian geo resume-failover`"
+    );
+    Notice::InputWarning(&text).emit();
 }
 
 async fn pause_and_remove(
