@@ -73,7 +73,7 @@ pub const PRIMARIES: &str = "/homes/";
 pub const BALLOTS: &str = "/ballots/";
 /// Written by each node that becomes the region's voter.
 pub const VOTER: &str = "/voter";
-/// The protected namespaces that this region had before it started on empty disks.
+/// The protected namespaces that this region had before it started on old or empty disks.
 pub const EMPTIED: &str = "/emptied/";
 /// The users that tenants have created.
 pub const USERS: &str = "/users/";

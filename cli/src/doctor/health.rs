@@ -268,10 +268,11 @@ fn truncated_topics(facts: &Facts) -> Option<Finding> {
 fn emptied(facts: &Facts) -> Option<Finding> {
     let count = samples(facts, "meridian_emptied_namespaces").map(|(.., count)| count).max().filter(|n| *n > 0)?;
     let cause = format!(
-        "this region has started on empty disks, and does not serve {}",
+        "this region has started on old or empty disks, and does not serve {}",
         pluralize(count, "protected namespace")
     );
-    let remedy = "replace it with `meridian geo remove-region`, or run `meridian geo start-fresh` if no other region has the data";
+    let remedy = "connect it to its peers, and `meridian geo check` shows what it still needs; run `meridian geo start-fresh` only if no \
+                  other region has the data";
     Some(Problem.of("failover", cause).remedy(remedy))
 }
 

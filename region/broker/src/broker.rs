@@ -375,6 +375,7 @@ impl Broker {
             TopicEvent::StandbyLacksData { topic, region } => {
                 self.with_failover(now, |failover, env| failover.handle_missing_data(&topic, &region, env));
             }
+            TopicEvent::StandbyAhead { topic, region } => self.handle_standby_ahead(&topic, &region),
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }

@@ -94,7 +94,7 @@ pub struct BrokerContext {
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
     pub unconfirmed_primaries: UnconfirmedPrimaries,
-    /// The protected namespaces that this region had before it started on empty disks (`primary` I3).
+    /// The protected namespaces that this region had before it started on old or empty disks (`primary` I3).
     pub emptied: std::collections::BTreeSet<NamespaceName>,
     pub failover: crate::failover::FailoverView,
     pub deleted_claims: DeletedClaims,

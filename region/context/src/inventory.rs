@@ -28,18 +28,42 @@ const USER_SECRETS: &str = "the secrets of users";
 pub struct RemoteInventories {
     regions: BTreeMap<RegionName, (Mono, RegionInventory)>,
     namespaces: BTreeMap<(NamespaceName, RegionName), (Mono, NamespaceInventory)>,
+    /// The namespaces whose data a region has lost, with the time of the first such announcement on its connection.
+    emptied: BTreeMap<(NamespaceName, RegionName), Mono>,
 }
 
 impl RemoteInventories {
     pub fn insert(&mut self, now: Mono, region: RegionInventory, namespaces: Vec<NamespaceInventory>) {
-        let of_region = |one: NamespaceInventory| ((one.name.clone(), region.name.clone()), (now, one));
-        self.namespaces.extend(namespaces.into_iter().map(of_region));
+        for namespace in namespaces {
+            let key = (namespace.name.clone(), region.name.clone());
+            if namespace.is_emptied {
+                self.emptied.entry(key.clone()).or_insert(now);
+            } else {
+                self.emptied.remove(&key);
+            }
+            self.namespaces.insert(key, (now, namespace));
+        }
         self.regions.insert(region.name.clone(), (now, region));
     }
 
     /// Drops those that are no longer announced. An unchanged one is repeated after `rounds` intervals.
     pub fn expire(&mut self, now: Mono, rounds: u32) {
         self.namespaces.retain(|_, (at, _)| now.since(*at) <= 3 * rounds * ANNOUNCE_INTERVAL);
+        self.emptied.retain(|key, _| self.namespaces.contains_key(key));
+    }
+
+    /// The region may have lost its disks again since its last announcement.
+    pub fn handle_region_up(&mut self, region: &RegionName) {
+        self.emptied.retain(|(_, emptied), _| emptied != region);
+    }
+
+    /// The namespaces whose data another region has lost, each with that region.
+    pub fn emptied(&self) -> impl Iterator<Item = &(NamespaceName, RegionName)> {
+        self.emptied.keys()
+    }
+
+    pub fn emptied_since(&self, namespace: &NamespaceName, region: &RegionName) -> Option<Mono> {
+        self.emptied.get(&(namespace.clone(), region.clone())).copied()
     }
 
     /// Its time is that region's clock now.
@@ -79,6 +103,7 @@ impl BrokerContext {
             name: self.options.region_name.clone(),
             taken_at: now.wall_ms,
             offers: offers.collect(),
+            connected: self.regions_up.iter().cloned().collect(),
             digests: [(StateKind::Revocations, self.directory.revocations().digest(now.wall_ms))].into(),
         }
     }
@@ -107,6 +132,7 @@ impl BrokerContext {
             is_suspended: directory.tenant(tenant).is_some_and(TenantInfo::is_suspended),
             is_emptied: self.emptied.contains(name),
             needs_conversion: awaits_conversion && self.is_format_21_enabled() && !self.converts_by_itself(name),
+            has_copies: self.log_copies(name).is_some(),
             needs,
             offers,
             digests: StateKind::ALL.iter().filter_map(|kind| Some((*kind, self.digest(*kind, name)?))).collect(),

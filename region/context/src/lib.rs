@@ -4,6 +4,7 @@ pub mod broker_context;
 pub mod close_limiter;
 pub mod deleted_claims;
 pub mod deleted_tables;
+pub mod emptied;
 pub mod failover;
 pub mod ingress;
 pub mod inventory;

@@ -65,6 +65,8 @@ pub enum TopicEvent {
     StandbyOverdue { topic: base::TopicName, region: RegionName, blocks_receipts: bool },
     /// A standby's replica of the topic lacks data that replication does not bring back.
     StandbyLacksData { topic: base::TopicName, region: RegionName },
+    /// A standby has entries of this tenure that the primary's log lacks, so this region was restored from old disks.
+    StandbyAhead { topic: base::TopicName, region: RegionName },
     /// See [`Outbox::request_barrier`].
     Barrier(Box<BarrierRequest>),
     /// For a namespace's group coordinator or one of its topics, on any node.

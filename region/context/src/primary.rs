@@ -11,7 +11,8 @@
 //!   responds.
 //! - I2  a redirect lists all regions of the namespace, the primary first, so that the client can return if the primary is lost.
 //! - I3  a region that has lost its disks serves none of the namespaces that were protected, whatever their records say. It has
-//!   neither their messages nor its votes, so it also holds no lease, is not elected and does not vote.
+//!   neither their messages nor its votes, so it also holds no lease, is not elected and does not vote. The same holds for a primary
+//!   on old disks. Both last until the region is an exact copy of another primary (`emptied`).
 //!
 //! **Out of scope**  The record and its rules (`tenancy::PrimaryRecord`), its replication (`policy_sync`).
 //!
@@ -74,7 +75,7 @@ impl Routing<'_> {
                  has lost its lease: try again in a moment"
             ),
             Self::Emptied => format!(
-                "this region has started on empty disks, and namespace {namespace} was protected, so another region has its data: \
+                "this region has started on old or empty disks, and namespace {namespace} was protected, so another region has its data: \
                  connect to that one. To use the namespace here without that data, run `meridian geo start-fresh`"
             ),
         }

@@ -56,7 +56,8 @@ impl CopyRole {
         (is_primary || remote_regions.contains(primary)).then_some(Self {
             tenure: copies.tenure,
             primary: number,
-            is_primary,
+            // A region that has lost its data follows the next primary, and changes nothing until then.
+            is_primary: is_primary && !core.emptied.contains(name.namespace()),
         })
     }
 }

@@ -45,6 +45,14 @@ struct Checked {
     refused: BTreeMap<NamespaceName, Refusal>,
 }
 
+/// An uninterrupted series of a holder's requests to be replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Resignation {
+    holder: RegionName,
+    since: Mono,
+    lapses_at: Mono,
+}
+
 /// The response to one candidacy.
 enum Vote {
     Granted,
@@ -68,6 +76,7 @@ pub struct Voter {
     checked: BTreeMap<(RegionName, u64), Checked>,
     /// The namespaces whose ballots were lost with the region's disks.
     abstentions: BTreeSet<NamespaceName>,
+    resignations: BTreeMap<NamespaceName, Resignation>,
 }
 
 impl Voter {
@@ -82,6 +91,7 @@ impl Voter {
             revoked: BTreeMap::new(),
             checked: BTreeMap::new(),
             abstentions: BTreeSet::new(),
+            resignations: BTreeMap::new(),
         }
     }
 
@@ -104,6 +114,25 @@ impl Voter {
     /// When the region has last renewed its leases, or may have.
     pub fn last_heard(&self, region: &RegionName) -> Mono {
         self.heard.get(region).copied().unwrap_or(self.started)
+    }
+
+    /// The holder asks to be replaced. That lapses unless it is repeated. Its lease lasts until it expires after a vote (I2).
+    pub fn record_resignation(&mut self, now: Mono, from: &RegionName, namespace: NamespaceName) {
+        let Some(ballot) = self.ballots.get(&namespace).filter(|ballot| ballot.claim.holder == *from) else { return };
+        let lapses_at = now + ballot.claim.timeout() / 2;
+        let since = self.resigned_since(now, &namespace, from).unwrap_or(now);
+        self.resignations.insert(namespace, Resignation { holder: from.clone(), since, lapses_at });
+    }
+
+    pub fn resigned_since(&self, now: Mono, namespace: &NamespaceName, holder: &RegionName) -> Option<Mono> {
+        let resignation = self.resignations.get(namespace)?;
+        (resignation.holder == *holder && now < resignation.lapses_at).then_some(resignation.since)
+    }
+
+    /// Since when the holder of a namespace has been silent, or has asked to be replaced.
+    pub fn absent_since(&self, now: Mono, namespace: &NamespaceName, holder: &RegionName) -> Mono {
+        let last_heard = self.last_heard(holder);
+        self.resigned_since(now, namespace, holder).map_or(last_heard, |since| since.min(last_heard))
     }
 
     pub fn renew(&mut self, now: Mono, from: &RegionName, renewal: Renewal) -> Renewed {
@@ -303,8 +332,8 @@ impl Voter {
 
         // A primary campaigns to get back the voters of a failed election. It displaces no other region, so it need not wait.
         let is_primary = base.holder == *candidate;
-        let is_primary_silent = now >= self.last_heard(&base.holder) + known.timeout();
-        let may_lead = is_primary || (base.auto.is_eligible(candidate) && is_primary_silent);
+        let is_primary_absent = now >= self.absent_since(now, namespace, &base.holder) + known.timeout();
+        let may_lead = is_primary || (base.auto.is_eligible(candidate) && is_primary_absent);
         if may_lead && round.term > base.rank().term { Vote::Granted } else { Vote::Withheld }
     }
 }

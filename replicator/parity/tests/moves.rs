@@ -21,6 +21,8 @@ fn name(text: &str) -> RegionName {
 struct Region {
     record: PrimaryRecord,
     is_dead: bool,
+    is_emptied: bool,
+    is_disconnected: bool,
     drain: DrainStatus,
     /// The digest of its deletions, now and after each further request for it; `None` in an older version.
     deletions: Option<Vec<u64>>,
@@ -33,11 +35,12 @@ impl Region {
     fn readiness(&mut self, own: &RegionName) -> MoveResponse {
         let Some(deletions) = &mut self.deletions else { return MoveResponse::Rejected("no such path".to_owned()) };
         let digest = if deletions.len() > 1 { deletions.remove(0) } else { deletions[0] };
+        let connected = if self.is_disconnected { Vec::new() } else { vec!["east", "north", "west"] };
         let inventory = serde_json::json!({
-            "region": { "name": own, "takenAt": 0, "offers": [], "digests": {} },
+            "region": { "name": own, "takenAt": 0, "offers": [], "digests": {}, "connected": connected },
             "namespace": {
                 "name": "acme/orders", "isProtected": self.record.protected, "isSuspended": false, "needs": [], "offers": [],
-                "digests": { "deletions": digest },
+                "digests": { "deletions": digest }, "isEmptied": self.is_emptied, "hasCopies": self.record.copies.is_some(),
             },
         });
         let inventory = serde_json::from_value(inventory).expect("an inventory");
@@ -294,6 +297,26 @@ fn a_protected_namespace_moves_only_when_the_target_has_its_deletions() {
         assert_eq!(matches!(outcome, MoveOutcome::Moved { .. }), moves, "{outcome:?}");
         assert_eq!(world.region("east").record.home, Some(name(if moves { "west" } else { "east" })));
     }
+}
+
+#[test]
+fn no_consent_allows_a_switchover_to_a_region_that_has_lost_its_disks() {
+    let mut world = World::new(Some("east"));
+    world.region("west").is_emptied = true;
+    let outcome = world.run("ann", MovePlan { accepts_loss: true, ..plan(MoveKind::Switchover, "west") });
+    assert!(matches!(outcome, MoveOutcome::Rejected(blocker) if blocker.to_string().contains("empty disks")));
+    assert_eq!(world.writes, [""; 0]);
+}
+
+#[test]
+fn an_exact_copy_that_has_not_connected_since_its_start_is_no_target_of_a_switchover() {
+    let mut world = World::new(Some("east"));
+    world.regions.values_mut().for_each(|region| region.record.copies = Some(tenancy::LogCopies::new(1)));
+    world.region("west").is_disconnected = true;
+    let outcome = world.run("ann", plan(MoveKind::Switchover, "west"));
+    assert!(matches!(outcome, MoveOutcome::Rejected(blocker) if blocker.to_string().contains("not connected")));
+    world.region("west").is_disconnected = false;
+    assert!(matches!(world.run("ann", plan(MoveKind::Switchover, "west")), MoveOutcome::Moved { .. }));
 }
 
 #[test]

@@ -119,8 +119,8 @@ fn report(emptied: &BTreeSet<NamespaceName>) {
     let Some(first) = emptied.first() else { return };
     tracing::error!(
         namespaces = emptied.len(),
-        "this region has started on empty disks, and does not serve the protected namespaces that it had, such as {first}: other regions \
-         have their data. Replace this region, or run `meridian geo start-fresh` to use them without that data"
+        "this region has started on old or empty disks, and does not serve the protected namespaces that it had, such as {first}: other \
+         regions have their data. Connect it to them and to the witnesses, or run `meridian geo start-fresh` to use them without that data"
     );
 }
 

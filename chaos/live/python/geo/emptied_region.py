@@ -1,4 +1,4 @@
-"""A region that restarts on empty disks with its certificates is neither a second primary nor a complete standby."""
+"""A region that restarts on empty disks with its certificates is no second primary, and serves nothing of its own."""
 
 import shutil
 import sys
@@ -7,7 +7,7 @@ from pathlib import Path
 from geo.auto_failover import await_takeover, produce, refuses
 from geo.kinds import NAMESPACE, kafka, publish, read_all
 from geo.links import Network, Site
-from geo.witness import await_eligible, protect, record, regions_with_witness, serves
+from geo.witness import await_eligible, protect, regions_with_witness, serves
 from kafka.kafka_clients import Clients
 from region import until
 
@@ -32,7 +32,7 @@ def restart_on_empty_disks(site: Site) -> None:
 def assert_no_receipt(site: Site) -> None:
     assert site.http("GET", EMPTIED) == [NAMESPACE, MANUAL] and not serves(site)
     code, said = site.cli("doctor", "--running")
-    assert code != 0 and "started on empty disks" in said, (code, said)
+    assert code != 0 and "started on old or empty disks" in said, (code, said)
     status, answer = site.ask("POST", f"/topics/persistent/{NAMESPACE}/ledger", {"messages": [{"payload": "lost"}]})
     assert status >= 500 and "geo start-fresh" in str(answer), (status, answer)
 
@@ -45,16 +45,10 @@ def clients_of_both_regions_find_the_primary(emptied: Site, primary: Site) -> No
 
 
 def rejoin(network: Network, emptied: Site, primary: Site) -> None:
-    """The operator registers the primary again, and repeats the protection."""
+    """The operator registers the primary again. The namespace that has no other primary yet stays marked."""
     network.divert(emptied, primary, "PUT")
-    primary.cli("geo", "protect", "--namespace", NAMESPACE, "--primary", primary.name, "--standby", emptied.name)
-    until("it knows the primary", lambda: record(emptied)["home"] == primary.name)
-    refuses(primary, "has started on empty disks", "check", "--namespace", NAMESPACE, "--to", emptied.name)
-    move = ("--namespace", NAMESPACE, "--to", emptied.name, "--accept-loss")
-    refuses(primary, "stays", "switchover", *move)
-    refuses(emptied, "geo start-fresh", "failover", *move)
+    until("it has copied the elected primary", lambda: emptied.http("GET", EMPTIED) == [MANUAL], 90)
     refuses(emptied, "has its data", "start-fresh", "--accept-loss")
-    assert record(primary)["auto_failover"]["standbys"][emptied.name]["state"] != "eligible"
 
 
 def protect_with_a_backlog(primary: Site, standby: Site) -> None:

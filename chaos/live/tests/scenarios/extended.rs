@@ -318,8 +318,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("geo/failover_verdict.py", 90),
     // A running region and a lost one are removed under `sync`, and the automatic failover goes on between the two.
     waiting("geo/remove_region.py", 50),
-    // A region on empty disks gives no receipt for a protected namespace, and never counts as a complete standby.
+    // A region on empty disks gives no receipt for a protected namespace until it is rebuilt or started fresh.
     waiting("geo/emptied_region.py", 45),
+    // A region of exact copies rejoins under its name on empty and on old disks, votes, and is elected again.
+    waiting("geo/rebuilt_region.py", 120),
     // A former primary rejoins as an exact copy: its messages are published late, and no exactly-once result is doubled.
     waiting("geo/exact_copies.py", 65),
     // Replicas that differ become exact copies under load, and multi-writer replicas again.

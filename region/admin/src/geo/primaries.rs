@@ -294,7 +294,7 @@ fn check_primary(context: &Context<'_>, namespace: &NamespaceName, region: &Regi
     require_replicated(context, namespace, region)?;
     if region == directory.cluster_name() && context.core.emptied.contains(namespace) {
         return Err(ApiError::bad_value(format!(
-            "region {region} cannot be the primary of namespace {namespace}: it has started on empty disks, and lacks the earlier \
+            "region {region} cannot be the primary of namespace {namespace}: it has started on old or empty disks, and lacks earlier \
              messages. Choose another region, or run `meridian geo start-fresh` here if all others are lost"
         )));
     }

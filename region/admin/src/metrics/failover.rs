@@ -48,7 +48,8 @@ impl Failovers {
     }
 
     pub(super) fn write(&self, families: &mut Families, cluster: &Labels) {
-        let help = "Protected namespaces that this region does not serve, because it has started on empty disks.";
+        let help =
+            "Protected namespaces that this region does not serve, because it has started on old or empty disks.";
         families.add("meridian_emptied_namespaces", help, cluster, number(self.emptied));
         for (namespace, values) in &self.namespaces {
             let labels = cluster.and("namespace", &namespace.to_string());

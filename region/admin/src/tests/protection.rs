@@ -255,6 +255,24 @@ fn an_emptied_region_does_not_start_fresh_while_a_connected_region_has_the_data(
 }
 
 #[test]
+fn a_restored_primary_of_exact_copies_starts_fresh_with_a_failover_to_itself() {
+    let mut fixture = fixture();
+    protect(&mut fixture, "east");
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/restored", "");
+    let mut record = fixture.get(PRIMARY);
+    record["copies"] = json!({});
+    fixture.put("/homes/acme/orders".to_owned(), record.to_string().into());
+    mark_emptied(&mut fixture);
+    let region = base::RegionName::parse("west").unwrap();
+    fixture.feed_broker(api::io::BrokerInput::Region(api::io::RegionEvent::Up { region }));
+
+    fixture.ok(Delete, &format!("{EMPTIED}/acme/orders"), "");
+    let record = fixture.get(PRIMARY);
+    assert_eq!((&record["home"], &record["copies"]["gaps"]), (&json!("east"), &json!(tenancy::FAILOVER_GAP)));
+    assert_eq!(fixture.get(EMPTIED), json!([]));
+}
+
+#[test]
 fn local_policies_and_properties_get_versions_once_every_node_keeps_them() {
     let wide = "/admin/v2/persistent/acme/orders/wide";
     let name = base::TopicName::parse("persistent://acme/orders/wide").unwrap();

@@ -9,10 +9,12 @@ use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::UsageReports;
 use api::io::RegionEvent;
-use base::{NamespaceName, Now, RegionName};
+use base::{NamespaceName, Now, RegionName, TopicName};
 use bytes::Bytes;
 use context::primary::Routing;
+use meta_api::{Compare, MetaRequest};
 use std::collections::BTreeSet;
+use tenancy::keys;
 use topic::call::LinkKind;
 use topic::replication::links::RegionState;
 use wire::region::{RegionFrame, RegionMessage};
@@ -51,6 +53,21 @@ impl Broker {
         self.inventories.announce_soon(now.mono);
     }
 
+    /// Marks the namespace of a primary that runs on old disks. After a failed write, the topic's link reports it again.
+    pub(super) fn handle_standby_ahead(&mut self, topic: &TopicName, standby: &RegionName) {
+        let namespace = topic.namespace();
+        if !self.core.is_primary_of(namespace) || self.core.emptied.contains(namespace) {
+            return;
+        }
+        self.out.alarm(format!(
+            "region {standby} has messages of {topic} that this region has lost, so it runs on old disks. It stops serving namespace \
+             {namespace}: unless a standby is elected, run `meridian geo failover`"
+        ));
+        let record = keys::primary_key(namespace);
+        let compare = vec![Compare::unchanged(record.clone(), self.core.version_of(&record))];
+        self.out.send_unawaited(MetaRequest::Txn { compare, writes: vec![context::emptied::mark(namespace)] });
+    }
+
     pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
         match event {
             RegionEvent::Up { region } => {
@@ -59,6 +76,7 @@ impl Broker {
                 self.announcer.handle_region_up(now.mono, &self.core);
                 self.failover.tick_soon(now.mono, &self.core);
                 self.inventories.handle_region_up(now.mono);
+                self.core.inventories.handle_region_up(&region);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 // Records are not queued for a region that is down, so it may have missed any.
@@ -123,6 +141,8 @@ impl Broker {
                 for (namespace, kind) in differences {
                     self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
                 }
+                self.reopen_links_to_emptied(now, &from);
+                self.failover.ensure_tick(now.mono, &self.core);
             }
             RegionMessage::Listeners { announcement } => {
                 self.listeners.receive(from, &announcement, &mut self.core, &mut self.out);
@@ -152,9 +172,26 @@ impl Broker {
         }
     }
 
+    /// Opens the links of the namespaces again whose loss a region has just announced (`rebuilds` I1). If another region relays its
+    /// frames, it may have restarted without a disconnection here, and idle links would keep what it had confirmed.
+    fn reopen_links_to_emptied(&mut self, now: Now, region: &RegionName) {
+        let inventories = &self.core.inventories;
+        let is_new = |namespace: &&NamespaceName| inventories.emptied_since(namespace, region) == Some(now.mono);
+        let namespaces: BTreeSet<_> =
+            inventories.emptied().map(|(namespace, _)| namespace).filter(is_new).cloned().collect();
+        if namespaces.is_empty() {
+            return;
+        }
+        self.router(now).with_persistent_topics(
+            |name| namespaces.contains(name.namespace()),
+            |topic, env| topic.handle_region(region, RegionState::Up, env),
+        );
+    }
+
     pub(super) fn with_failover(&mut self, now: Now, act: impl FnOnce(&mut Failover, &mut FailoverEnv<'_>)) {
-        let Self { failover, core, out, barriers, inventories, policy_sync, .. } = self;
-        act(failover, &mut FailoverEnv { now, core, out, barriers, inventories, policy_sync });
+        let Self { failover, core, out, barriers, inventories, policy_sync, topics, limits, .. } = self;
+        let journal = &limits.journal;
+        act(failover, &mut FailoverEnv { now, core, out, barriers, inventories, policy_sync, topics, journal });
         self.check_leases(now);
     }
 

@@ -1,6 +1,6 @@
 //! The messages of automatic failovers (`replication::failover`). They have the same JSON within a region and between regions.
 
-use base::{NamespaceName, NodeId, RegionName};
+use base::{NamespaceName, NodeId, RegionName, Tenure};
 use bytes::Bytes;
 use context::verdicts::RehearsalReport;
 use lease::{Election, Renewal, Renewed, Votes};
@@ -34,6 +34,10 @@ pub(crate) enum Body {
     Rehearsed(Vec<RehearsalReport>),
     /// The same, from the gateway of such a region to one of its shards.
     RehearsedForShard(Vec<RehearsalReport>),
+    /// From the primary of this tenure to a standby that had lost its data, and has caught up.
+    Rebuilt(NamespaceName, Tenure),
+    /// From a primary to the voters: they may elect a standby although they hear it.
+    Resignation(Vec<NamespaceName>),
 }
 
 impl FailoverMessage {

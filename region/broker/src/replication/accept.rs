@@ -8,7 +8,7 @@ use crate::replication::policy_sync;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
 use base::error_text::LinkRefusal;
-use base::{RegionName, TopicName};
+use base::{Mono, RegionName, TopicName};
 use context::BrokerContext;
 use membership::Owner;
 use parity::Divergence;
@@ -46,7 +46,7 @@ pub(crate) fn open_link(from: RegionName, request: OpenRequest, router: &mut Top
         return send(router.out, &from, RegionFrame::Refused { link, retry: false, reason });
     }
 
-    let create = match creation_rule(&topic, &from, router.topics, router.core) {
+    let create = match creation_rule(router.now.mono, &topic, &from, router.topics, router.core) {
         Ok(create) => create,
         Err(reason) => return send(router.out, &from, RegionFrame::Refused { link, retry: true, reason }),
     };
@@ -66,6 +66,7 @@ pub(crate) fn open_link(from: RegionName, request: OpenRequest, router: &mut Top
 
 /// A remote region may create the topics of a namespace that replicates with it.
 fn creation_rule(
+    now: Mono,
     topic: &TopicName,
     from: &RegionName,
     topics: &Topics,
@@ -75,6 +76,7 @@ fn creation_rule(
     if !policies.is_some_and(|policies| policies.replication_clusters.contains(from)) {
         return Err(LinkRefusal::not_replicated_text(topic.namespace(), from, &core.options.region_name)); // I1
     }
+    core.admit_rebuild(now, topic.namespace(), from)?;
     if let Some(conflict) = partitioning_conflict(topic, from, core) {
         return Err(LinkRefusal::conflict_text(&conflict.explain(topic)));
     }

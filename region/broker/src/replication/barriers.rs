@@ -87,9 +87,10 @@ impl Scope {
         all.filter(|namespace| core.orders_progress(namespace)).cloned().collect()
     }
 
-    /// The revision of the automatic failover that a catch-up is for.
+    /// The revision of the automatic failover that a catch-up is for; 0 if none is running.
     fn revision(&self, core: &BrokerContext) -> Option<u64> {
-        Some(core.own_failover(self.namespace.as_ref().filter(|_| self.is_catch_up)?)?.revision)
+        let namespace = self.namespace.as_ref().filter(|_| self.is_catch_up)?;
+        Some(core.own_failover(namespace).map_or(0, |auto| auto.revision))
     }
 
     fn owners(&self, core: &BrokerContext) -> Owners {
@@ -178,7 +179,7 @@ impl Barriers {
         self.due = earliest(self.due, Some(queue.deadline().max(now)));
     }
 
-    /// Begins a round for a standby of an automatic failover, or keeps the running one from expiring.
+    /// Begins a round that shows whether a standby has caught up, or keeps the running one from expiring.
     pub(crate) fn request_catch_up(
         &mut self,
         namespace: &NamespaceName,

@@ -2,7 +2,7 @@
 //!
 //! Every shard holds its own `leases`, so one that is paused or isolated stops serving by its own clock. The gateway of the base lane
 //! also is the region's voter (`voting`), decides which `standbys` may be elected, and runs this region's `elections` and their
-//! `rehearsals`.
+//! `rehearsals`. It also ends the `rebuilds` of standbys that had lost their data. Any shard sends `resignations`.
 //!
 //! **Invariants**
 //! - I1  `FailoverView::leased` is checked at the start of each step, before any input is handled.
@@ -14,7 +14,9 @@
 mod decisions;
 mod elections;
 mod leases;
+mod rebuilds;
 mod rehearsals;
+mod resignations;
 mod standbys;
 mod transport;
 mod voting;
@@ -23,8 +25,10 @@ use crate::broker_message::failover::{Body, FailoverMessage};
 use crate::replication::barriers::Barriers;
 use crate::replication::inventories::Inventories;
 use crate::replication::policy_sync::PolicySync;
+use crate::topics::Topics;
 use base::{Mono, NamespaceName, Now, RegionName, RequestId, TopicName, earliest};
 use context::BrokerContext;
+use context::limits::journal::JournalWindow;
 use context::outbox::Outbox;
 use context::owners::Component;
 use decisions::Decisions;
@@ -33,6 +37,7 @@ use lease::Claim;
 use leases::Leases;
 use meta_api::MetaResponse;
 use rehearsals::Rehearsals;
+use resignations::Resignations;
 use standbys::Standbys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -53,6 +58,8 @@ pub(crate) struct FailoverEnv<'a> {
     pub barriers: &'a mut Barriers,
     pub inventories: &'a Inventories,
     pub policy_sync: &'a mut PolicySync,
+    pub topics: &'a Topics,
+    pub journal: &'a JournalWindow,
 }
 
 #[derive(Debug)]
@@ -63,6 +70,7 @@ pub(crate) struct Failover {
     voting: Voting,
     elections: Elections,
     rehearsals: Rehearsals,
+    resignations: Resignations,
     standbys: Standbys,
     decisions: Decisions,
     transport: Transport,
@@ -80,6 +88,7 @@ impl Failover {
             voting: Voting::default(),
             elections: Elections::default(),
             rehearsals: Rehearsals::default(),
+            resignations: Resignations::default(),
             standbys: Standbys::default(),
             decisions: Decisions::default(),
             transport: Transport::default(),
@@ -148,6 +157,14 @@ impl Failover {
     pub(crate) fn handle_emptied_change(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) {
         self.voting.stop();
         self.handle_change(now, namespace, core);
+        self.ensure_tick(now, core);
+    }
+
+    /// Called after an input that may have made the ticks necessary.
+    pub(crate) fn ensure_tick(&mut self, now: Mono, core: &BrokerContext) {
+        if self.tick_at.is_none() {
+            self.tick_soon(now, core);
+        }
     }
 
     /// False if the claim is unchanged.
@@ -186,7 +203,8 @@ impl Failover {
 
     /// A new voter grants no new claim for a time-out, so it starts as soon as an automatic failover is foreseeable.
     fn is_needed(&self, core: &BrokerContext) -> bool {
-        self.claims().next().is_some() || self.voting.was_asked() || core.witnesses().next().is_some()
+        let has_voter = self.claims().next().is_some() || self.voting.was_asked() || core.witnesses().next().is_some();
+        has_voter || !core.emptied.is_empty() || core.inventories.emptied().next().is_some()
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut FailoverEnv<'_>) {
@@ -199,8 +217,11 @@ impl Failover {
             return;
         }
 
-        let shortest = self.claims().map(|(_, claim)| claim.timeout() / TICKS_PER_TIMEOUT).min();
-        let tick = shortest.map_or(TICK_MAX, |tick| tick.min(TICK_MAX));
+        // A primary that has lost its data has no claim, but repeats its resignation.
+        let resigned = env.core.emptied.iter().filter_map(|namespace| env.core.own_failover(namespace));
+        let timeouts = self.claims().map(|(_, claim)| claim.timeout());
+        let shortest = timeouts.chain(resigned.map(|auto| auto.settings.timeout())).min();
+        let tick = shortest.map_or(TICK_MAX, |timeout| TICK_MAX.min(timeout / TICKS_PER_TIMEOUT));
         self.tick_at = Some(now + tick);
         // A burst of changes causes many ticks, which must not make a voter seem silent.
         let is_periodic = now.since(self.counted_at) >= tick;
@@ -213,10 +234,13 @@ impl Failover {
         self.leases.renew_all(now, is_periodic, &mut self.transport);
 
         // All shards have the claims, and one of them writes the records.
+        let passed = env.barriers.take_catch_ups();
         if env.core.is_gateway {
             self.complete_changes(env);
-            self.standbys.review(tick, &self.leases.holder, &mut self.decisions, &mut self.transport, env);
+            self.standbys.review(tick, &passed, &self.leases.holder, &mut self.decisions, &mut self.transport, env);
+            rebuilds::review(&passed, &self.leases.holder, &mut self.transport, env);
         }
+        self.resignations.review(&passed, &self.leases.holder, &mut self.transport, env);
 
         self.elections.review(self.voting.voter(), &self.others, &self.leases.holder, &mut self.transport, env);
         // An election that is won is written again until the record has changed, because a write may fail.
@@ -315,11 +339,11 @@ impl Failover {
             Body::Standing(times) => self.elections.compare_standing(&from, times, &self.others, env),
             Body::Rehearsed(reports) => rehearsals::distribute(&from, &reports, &mut self.transport, env.core),
             Body::RehearsedForShard(reports) => rehearsals::store(now, &from, reports, env.core),
+            Body::Rebuilt(namespace, tenure) => rebuilds::handle_rebuilt(&from, &namespace, tenure, env),
+            Body::Resignation(namespaces) => self.voting.handle_resignation(now, &from, namespaces),
         }
 
         // A region without claims, such as a witness, may have no tick yet, and its voter starts with the first one.
-        if self.tick_at.is_none() {
-            self.tick_soon(now, env.core);
-        }
+        self.ensure_tick(now, env.core);
     }
 }

@@ -17,7 +17,7 @@
 //! - I7  a topic's record is stored only while both regions have the same generation of its name.
 //! - I8  a generation waits for its sender's primary record, so a returning primary does not overrule its successor's deletion.
 //!
-//! **Out of scope**  Creating tenants: each region decides who may use it. Deleting topics (`deletions`).
+//! **Out of scope**  Creating tenants, except those that a region has lost with its disks: each region decides who may use it. Deleting topics (`deletions`).
 //!
 //! **Tests**  `policy_sync/tests.rs`; `chaos/live` (two regions see each other's records).
 
@@ -41,7 +41,7 @@ use export::{keys_of, send_record, send_under};
 pub(crate) use export::{
     notify_removed_regions, send_generation, send_primary, send_records_of, send_records_of_writer, send_topic,
 };
-use merge::{Arrival, is_deleted, is_of_later_primary, is_shared, merge};
+use merge::{Arrival, is_deleted, is_lost_record, is_of_later_primary, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use paged::RecordSet;
 use parity::StateKind;
@@ -112,7 +112,11 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(_) | Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
+            Key::Tenant(tenant) => {
+                let emptied = core.emptied.iter().filter(|namespace| namespace.tenant() == tenant);
+                emptied.map(keys::namespace_key).collect()
+            }
+            Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
             Key::Acl(namespace, _) => {
                 core.new_acls.release(namespace.tenant(), &key.to_owned());
                 Vec::new()
@@ -278,6 +282,10 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         // The namespace's record may have arrived just before and not be stored yet.
         let is_early = match &parsed {
+            // The record of a lost tenant follows.
+            Key::Namespace(namespace) => {
+                core.emptied.contains(namespace) && core.directory.tenant(namespace.tenant()).is_none()
+            }
             Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
                 core.directory.namespace_record(topic.namespace()).is_none()
             }
@@ -314,6 +322,9 @@ impl PolicySync {
         let mut writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         match &parsed {
             Key::Partitioned(topic) | Key::TopicPolicies(topic) => compare.extend(core.generation_guard(topic)), // I7
+            Key::Primary(namespace) if is_lost_record(namespace, value, core) => {
+                writes.push(context::emptied::mark(namespace));
+            }
             Key::Acl(namespace, _) => compare.push(Compare::Exists { key: keys::namespace_key(namespace) }),
             Key::User(user) => compare.push(Compare::Exists { key: keys::tenant_key(user.tenant()) }),
             Key::Generation(topic) => {

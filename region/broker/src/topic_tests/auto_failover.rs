@@ -1,6 +1,8 @@
 //! Tests of automatic failover among whole brokers: regions, and a witness as the last one.
 
 mod offset_gaps;
+mod rebuilds;
+mod resignations;
 mod verdicts;
 
 use super::primary::namespace;
@@ -14,8 +16,8 @@ use context::BrokerOptions;
 use context::primary::Routing;
 use std::time::Duration;
 use tenancy::{
-    AutoFailover, ClusterData, FailoverSettings, GeoDurability, PrimaryAuthor, PrimaryRecord, PrimaryTransition,
-    Standby, keys,
+    AutoFailover, ClusterData, FailoverSettings, GeoDurability, LogCopies, PrimaryAuthor, PrimaryRecord,
+    PrimaryTransition, Retention, Standby, keys,
 };
 use wire::pulsar::{CommandLookupTopic, TxnAction};
 use wire::region::{RegionFrame, RegionMessage};
@@ -48,14 +50,38 @@ impl Voters {
         durability: GeoDurability,
         adjust: fn(usize, &mut BrokerOptions),
     ) -> Self {
+        Self::start_with(None, regions, max_loss_s, durability, adjust)
+    }
+
+    /// Like [`Self::new`] with two regions. The standby is an exact copy, and all messages are retained.
+    fn with_copies(max_loss_s: Option<u32>) -> Self {
+        let voters = Self::start_with(Some(LogCopies::new(0)), 2, max_loss_s, GeoDurability::Async, |_, _| ());
+        assert_eq!(voters.standby(EAST, WEST), Some(Standby::Eligible));
+        voters
+    }
+
+    fn start_with(
+        copies: Option<LogCopies>,
+        regions: usize,
+        max_loss_s: Option<u32>,
+        durability: GeoDurability,
+        adjust: fn(usize, &mut BrokerOptions),
+    ) -> Self {
         let names = ["east", "west", "north"].into_iter().take(regions).chain(["witness"]);
         let names: Vec<_> = names.map(|name| RegionName::parse(name).unwrap()).collect();
         let number = |index: usize| RegionId(u8::try_from(index).unwrap() + 1);
         let settings = FailoverSettings { timeout_ms: 5_000, max_loss_s, voters: names.iter().cloned().collect() };
         let home = Some(names[EAST].clone());
         let auto_failover = Some(Box::new(AutoFailover::start(None, settings, 1).unwrap()));
-        let record =
-            PrimaryRecord { step: 1, writer: home.clone(), home, protected: true, auto_failover, ..Default::default() };
+        let record = PrimaryRecord {
+            step: 1,
+            writer: home.clone(),
+            home,
+            protected: true,
+            auto_failover,
+            copies,
+            ..Default::default()
+        };
         let broker = |index: usize| {
             let mut own = BrokerOptions { region_name: names[index].clone(), region: number(index), ..options() };
             adjust(index, &mut own);
@@ -73,6 +99,7 @@ impl Voters {
                 broker.set_policies(|policies| {
                     policies.replication_clusters = names[..regions].iter().cloned().collect();
                     policies.geo_durability = Some(durability);
+                    policies.retention = copies.map(|_| Retention::new(-1, -1));
                 });
                 broker.put(keys::primary_key(&namespace()), &record);
             }

@@ -131,7 +131,11 @@ impl JournalWindow {
         slow
     }
 
+    pub fn stalled(&self) -> impl Iterator<Item = OwnerId> {
+        self.flights.iter().filter(|(_, flight)| flight.is_stalled).map(|(slot, _)| *slot)
+    }
+
     pub fn stalled_topics(&self) -> u64 {
-        self.flights.values().filter(|flight| flight.is_stalled).count() as u64
+        self.stalled().count() as u64
     }
 }

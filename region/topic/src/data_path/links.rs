@@ -184,6 +184,7 @@ impl DataPath {
                     }
                     LinkEffect::Alarm(alarm) => {
                         env.out.alarm(format!("link of {} to region {region}: {alarm}", self.log.name()));
+                        self.replication.links.handle_copy_alarm(region, &alarm, &self.log, env);
                         // A new replica that lacks entries which are deleted here gets their values from the compacted log.
                         if let LinkAlarm::RemoteReplaced { watermark, .. } = alarm
                             && watermark < Some(self.log.chain().dropped_up_to())

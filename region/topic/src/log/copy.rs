@@ -394,9 +394,10 @@ impl TopicLog {
         written.unwrap_or(Position::EARLIEST)
     }
 
-    /// What this region says when it opens a link.
+    /// What this region says when it opens a link. A primary that has lost its data offers nothing, or the standbys would cut their logs.
     pub(crate) fn copy_offer(&self) -> Option<Box<CopyOffer>> {
-        let role = self.copy_role()?;
+        let own = self.state.origin_index.own_region();
+        let role = self.copy_role().filter(|role| role.is_primary || role.primary != own)?;
         let start = self.decode_record::<TenureStart>(TENURE_KEY).filter(|_| role.is_primary);
         let (ends, inherited) = start.map(|start| (start.ends, start.inherited)).unwrap_or_default();
         let horizon = self.compacted.horizon().filter(|_| role.is_primary).unwrap_or(Position::EARLIEST);

@@ -4,7 +4,7 @@
 
 use super::TopicLog;
 use crate::TopicEnv;
-use base::{LossKind, Position, TopicName};
+use base::{Loss, LossKind, Position, TopicName};
 use managed::{SalvageOptions, SalvageScope};
 
 /// `None` if another node owns the topic.
@@ -40,6 +40,19 @@ impl TopicLog {
         let record = self.ledger.store().record();
         let mut lost = record.losses().iter().filter_map(|loss| record.lost_positions(loss));
         lost.any(|(ledger, entries)| (ledger, entries.end) > (position.ledger, position.entry.count()))
+    }
+
+    /// The last message whose loss is recorded here. The end of the trimmed entries stands for one among those.
+    pub(crate) fn last_lost_entry(&self) -> Option<Position> {
+        let record = self.ledger.store().record();
+        let chain = self.ledger.chain();
+        let last_of = |loss: &Loss| {
+            let Some((ledger, entries)) = record.lost_positions(loss) else { return chain.dropped_up_to() };
+            // A lost end has no last entry.
+            let last = if entries.end == u64::MAX { entries.start } else { entries.end.saturating_sub(1) };
+            Position::new(ledger, last.cast_signed())
+        };
+        record.losses().iter().filter(|loss| loss.kind == LossKind::Messages).map(last_of).max()
     }
 
     /// Called when the log is loaded, and its next offset is above those of the lost messages.

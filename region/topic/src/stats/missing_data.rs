@@ -1,4 +1,5 @@
-//! Keeps a standby from being elected while its replica of the topic lacks data that replication does not bring back.
+//! Keeps a standby from being elected while its replica of the topic lacks data that replication does not bring back,
+//! or that it had confirmed.
 //!
 //! **Invariants**
 //! - I1  such a replica is reported for as long as it lacks the data, because the write of the primary record may fail.
@@ -22,7 +23,20 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 fn lacks_data(region: &RegionName, core: &BrokerContext, path: &DataPath) -> bool {
     let is_diverged = find_missing_data(region, core, path).is_some() || unsent_values(region, path) > 0;
     // No move needs these topics.
-    is_diverged && !is_temporary_topic(path.log.name()) && !ServiceTopic::is_peers(path.log.name())
+    let is_needed = || !is_temporary_topic(path.log.name()) && !ServiceTopic::is_peers(path.log.name());
+    (is_diverged || has_lost_entries(region, path)) && is_needed()
+}
+
+/// Whether an exact copy still lacks entries that it had confirmed, or has recorded the loss of needed ones.
+fn has_lost_entries(region: &RegionName, path: &DataPath) -> bool {
+    let links = &path.replication.links;
+    let confirmed = links.replicas.confirmed_before_loss(region);
+    if confirmed.is_some_and(|confirmed| !links.has_sent(region, confirmed, &path.log)) {
+        return true;
+    }
+    // The compacted log keeps a value after its entry is gone.
+    let lost = links.reported_by(region).and_then(|state| state.lost);
+    lost.is_some_and(|lost| path.log.is_compacted() || !needed_up_to(Some(lost), path).is_zero())
 }
 
 /// Whether the replica lacks data, or may have been replaced since its link was last open.

@@ -165,7 +165,11 @@ fn given_up(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> 
     let own = &env.core.options.region_name;
     let is_needed = |loss: &&Loss| match loss.kind {
         LossKind::Messages => {
-            let first = Position::new(loss.ledger, loss.first_entry.cast_signed());
+            // In an exact copy, a loss names an address, and not a position.
+            let Some((ledger, entries)) = log.ledger().store().record().lost_positions(loss) else {
+                return log.is_compacted();
+            };
+            let first = Position::new(ledger, entries.start.cast_signed());
             // Another region's compacted log keeps a value after its ledger is gone.
             let is_retained = first > log.chain().dropped_up_to() || log.is_compacted();
             is_retained && needed_after(path).is_some_and(|after| first > after)
@@ -181,7 +185,9 @@ fn given_up(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> 
     let describe = |from: &RegionName| {
         let what = format!("{}: region {own} has given up {loss}, which region {from} may still have", log.name());
         let mut remedy = "wait until those messages are consumed and have expired".to_owned();
-        if log.settings().policies.is_protected {
+        if log.copy_role().is_some() {
+            remedy += &format!("; or run `meridian admin topics delete --force --rebuild` in region {own}");
+        } else if log.settings().policies.is_protected {
             remedy += &format!(
                 "; or, if region {own} has published none of the topic's messages, run `meridian admin topics delete --force \
                  --rebuild` there"

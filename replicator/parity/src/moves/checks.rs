@@ -2,7 +2,7 @@
 
 use super::MoveBlocker;
 use super::driver::{MoveResponse, PrimaryMove, Stage};
-use super::readiness::{Obstacle, Severity, StateKind};
+use super::readiness::{Inventory, Obstacle, Severity, StateKind};
 use super::switchover::{HANDOVER_TIME, POLL_INTERVAL};
 use base::{Now, RegionName};
 use std::collections::BTreeMap;
@@ -42,6 +42,20 @@ impl PrimaryMove {
         Some(unchecked)
     }
 
+    /// Why the target cannot become the primary, whatever the operator accepts.
+    fn unfit_target(&self, responses: &Responses) -> Option<String> {
+        let to = &self.plan.to;
+        let MoveResponse::Readiness(target) = responses.get(to)? else { return None };
+        let Inventory { region, namespace } = &target.inventory;
+        if namespace.is_emptied {
+            return Some(Obstacle::emptied(to, namespace.has_copies).to_string());
+        }
+        // It may have restarted on old disks, while the primary still relies on what the former process has confirmed.
+        let source = self.source();
+        (namespace.has_copies && !region.connected.contains(&source))
+            .then(|| format!("region {to} is not connected to region {source}"))
+    }
+
     /// Sorts the obstacles into those that stop the move, those that the operator has accepted, and warnings.
     pub(super) fn handle_readiness(&mut self, now: Now, responses: &Responses) {
         let Some(mut obstacles) = self.compare(now, responses) else { return };
@@ -53,9 +67,17 @@ impl PrimaryMove {
             self.waits_for = first.to_string();
             return self.back_off(now, RESOLVE_INTERVAL.0, RESOLVE_INTERVAL.1);
         }
+        let unfit = self.unfit_target(responses);
+        if let Some(reason) = unfit.as_ref().filter(|_| may_wait) {
+            self.waits_for.clone_from(reason);
+            return self.back_off(now, RESOLVE_INTERVAL.0, RESOLVE_INTERVAL.1);
+        }
         let blocker = (!serious.is_empty()).then_some(MoveBlocker::LeftBehind { obstacles: serious });
         (self.accepted, self.unaccepted) =
             if self.plan.accepts_loss { (blocker.into_iter().collect(), None) } else { (Vec::new(), blocker) };
+        if let Some(reason) = unfit {
+            self.unaccepted = Some(MoveBlocker::Rejected { region: self.plan.to.clone(), reason });
+        }
         self.warnings = warnings;
         self.reset_backoff();
         self.stage = Stage::Prechecking;

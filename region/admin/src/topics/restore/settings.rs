@@ -104,7 +104,7 @@ fn isolate(
     record.former_peers.append(&mut peers);
     let mut writes = vec![Write::Put { key: key.text(), value: to_json(&record) }];
     if had_primary && !is_in_use(context, namespace) {
-        writes.push(Write::Put { key: keys::emptied_key(namespace), value: "true".into() });
+        writes.push(context::emptied::mark(namespace));
     }
     Ok(writes)
 }

@@ -37,7 +37,9 @@ impl Decisions {
         text: String,
         env: &mut FailoverEnv<'_>,
     ) {
-        let Some(current) = env.core.primary_record(namespace) else { return };
+        // A primary that has lost its data cannot judge its standbys.
+        let current = env.core.primary_record(namespace).filter(|_| !env.core.emptied.contains(namespace));
+        let Some(current) = current else { return };
         let Ok(record) = current.with_auto_failover(&env.core.options.region_name, auto) else { return };
         self.write(namespace, &record, text, env);
     }

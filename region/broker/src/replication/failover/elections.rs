@@ -104,10 +104,10 @@ impl Elections {
         self.request_votes(transport);
     }
 
-    /// How long this region's voter has not heard the primary of a namespace.
+    /// How long this region's voter has not heard the primary of a namespace, or has heard it resign.
     fn silence(&self, now: Mono, namespace: &NamespaceName, claim: &Claim, voter: &Voter) -> Duration {
         let moved_at = self.moved_at.get(namespace).copied().unwrap_or_default();
-        now.since(voter.last_heard(&claim.holder).max(moved_at))
+        now.since(voter.absent_since(now, namespace, &claim.holder).max(moved_at))
     }
 
     /// A standby without a report ranks below all others.
@@ -163,6 +163,10 @@ impl Elections {
             let names = elected.votes.iter().map(RegionName::as_str).collect::<Vec<_>>().join(", ");
             let text = if from == to {
                 format!("region {to} stays the primary after a failed election, by the votes of {names}")
+            } else if voter.resigned_since(env.now.mono, elected.namespace, &from).is_some() {
+                format!(
+                    "region {to} takes over from region {from}, which cannot store or has lost its data, by the votes of {names}"
+                )
             } else {
                 let silence = format_time(silence);
                 format!(

@@ -13,7 +13,7 @@ use crate::broker_message::failover::{Body, CompleteUntil};
 use crate::replication::barriers::CatchUp;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use lease::{Claim, Holder};
-use parity::format_duration;
+use parity::{Obstacle, format_duration};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{AutoFailoverState, Standby};
@@ -74,6 +74,10 @@ pub(super) fn disqualify(topic: &TopicName, region: &RegionName, decisions: &mut
     }
     let reason = format!("it has diverged, and lacks data of {topic}");
     set_state(namespace, region, Standby::Ineligible { reason }, decisions, env);
+}
+
+pub(super) fn ineligible_for(obstacle: &Obstacle) -> Standby {
+    Standby::Ineligible { reason: format!("{}; {}", obstacle.what, obstacle.remedy) }
 }
 
 fn set_state(
@@ -138,17 +142,18 @@ impl Standbys {
         }
     }
 
-    /// Called every `tick`.
+    /// Called every `tick`, with the barriers that have passed since the last one.
     pub(super) fn review(
         &mut self,
         tick: Duration,
+        passed: &[CatchUp],
         holder: &Holder,
         decisions: &mut Decisions,
         transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
         self.retry_at.retain(|(namespace, region), _| env.core.is_barred(namespace, region));
-        handle_catch_ups(holder, decisions, transport, env);
+        handle_catch_ups(passed, holder, decisions, transport, env);
         self.review_states(tick, holder, decisions, env);
         self.compare(holder, env);
     }
@@ -230,9 +235,7 @@ impl Standbys {
         }
 
         match env.inventories.readiness(now, namespace, region) {
-            Some(Err(obstacle)) => {
-                Step::Become(Standby::Ineligible { reason: format!("{}; {}", obstacle.what, obstacle.remedy) })
-            }
+            Some(Err(obstacle)) => Step::Become(ineligible_for(obstacle)),
             Some(Ok(())) if !is_eligible => Step::Barrier,
             Some(Ok(())) | None => Step::Wait,
         }
@@ -258,21 +261,27 @@ impl Standbys {
 }
 
 /// Advances the standbys that have passed a barrier, and tells each how complete it is.
-fn handle_catch_ups(holder: &Holder, decisions: &mut Decisions, transport: &mut Transport, env: &mut FailoverEnv<'_>) {
+fn handle_catch_ups(
+    catch_ups: &[CatchUp],
+    holder: &Holder,
+    decisions: &mut Decisions,
+    transport: &mut Transport,
+    env: &mut FailoverEnv<'_>,
+) {
     let mut progress = BTreeMap::<RegionName, CompleteUntil>::new();
-    for passed in env.barriers.take_catch_ups() {
+    for passed in catch_ups {
         let Some(claim) = holder.claim(&passed.namespace) else { continue };
         // I1: under an earlier record, receipts may not have waited for the standby.
         if claim.auto.revision != passed.revision {
             continue;
         }
-        advance(&passed, claim, decisions, env);
+        advance(passed, claim, decisions, env);
 
         // The most complete standby is elected. One with warnings must be ahead of the others by a time-out.
         let has_warnings = env.inventories.has_warnings(&passed.namespace, &passed.region);
         let handicap_ms = if has_warnings { claim.auto.settings.timeout_ms } else { 0 };
         let complete_until = passed.began.wall_ms.saturating_sub(handicap_ms);
-        progress.entry(passed.region).or_default().push((passed.namespace, complete_until));
+        progress.entry(passed.region.clone()).or_default().push((passed.namespace.clone(), complete_until));
     }
     for (region, times) in progress {
         transport.send(&region, Body::Progress(times));

@@ -79,6 +79,8 @@ fn destination(message: &FailoverMessage, core: &BrokerContext) -> Option<NodeId
         | Body::Election(_)
         | Body::Progress(_)
         | Body::Standing(_)
+        | Body::Rebuilt(..)
+        | Body::Resignation(_)
         | Body::Rehearsed(_) => core.gateways.first().map(|gateway| gateway.node()),
     }
 }

@@ -113,6 +113,13 @@ impl Voting {
         running.waiting.push(Response { to: from, shard, body });
     }
 
+    pub(super) fn handle_resignation(&mut self, now: Mono, from: &RegionName, namespaces: Vec<NamespaceName>) {
+        let State::Running(running) = &mut self.state else { return };
+        for namespace in namespaces {
+            running.voter.record_resignation(now, from, namespace);
+        }
+    }
+
     /// Sends the request that the waiting responses need (I1).
     pub(super) fn store(&mut self, out: &mut Outbox) {
         let State::Running(running) = &mut self.state else { return };

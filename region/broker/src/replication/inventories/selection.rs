@@ -46,7 +46,7 @@ impl Selection {
     pub(super) fn begin_round(&mut self, now: Now, core: &BrokerContext) {
         let nodes = core.cluster.view().into_iter().flat_map(|view| view.nodes());
         let state = RegionState {
-            inventory: RegionInventory { taken_at: 0, ..core.region_inventory(now) },
+            inventory: RegionInventory { taken_at: 0, connected: [].into(), ..core.region_inventory(now) },
             defaults: core.directory.defaults().clone(),
             nodes: nodes.map(|(node, record, _)| (node, record.incarnation)).collect(),
             is_gateway: core.is_gateway,

@@ -67,6 +67,11 @@ pub(super) fn is_of_later_primary(topic: &TopicName, value: &[u8], core: &Broker
     both.is_some_and(|(theirs, ours)| theirs.is_newer_than(ours, |region| core.region_number(region)))
 }
 
+/// Whether a primary record that replaces the stored one shows that this region runs on old or empty disks.
+pub(super) fn is_lost_record(namespace: &NamespaceName, value: &[u8], core: &BrokerContext) -> bool {
+    serde_json::from_slice(value).is_ok_and(|newer| core.has_lost_record(namespace, &newer))
+}
+
 /// Whether the record's subject was deleted here and not recreated.
 pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
     let directory = &core.directory;
@@ -118,7 +123,10 @@ fn merge_generation(from: &RegionName, topic: &TopicName, value: &[u8], core: &B
     let directory = &core.directory;
     let ours = core.directory.generations().of(topic);
     let merged = match directory.protected_primary(topic.namespace()) {
-        Some(primary) if primary == directory.cluster_name() => ours.overruling(theirs),
+        // A primary that has lost its data has also forgotten its deletions.
+        Some(primary) if primary == directory.cluster_name() => {
+            ours.overruling(theirs).filter(|_| !core.emptied.contains(topic.namespace()))
+        }
         Some(primary) if primary == from => {
             ours.following(theirs, directory.primary(topic.namespace()).map_or(0, |record| record.term))
         }
@@ -197,8 +205,19 @@ fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &Broke
                 &if ours.is_mirrored_with(from) { merged.merged_quotas(&theirs).map_err(text_of)? } else { merged },
             )
         }
+        ours if core.has_lost_tenant(name) => recover_tenant(from, ours, value, core),
         Some(_) | None => Ok(None),
     }
+}
+
+/// A region that has lost its disks takes the tenant from a region that shares it. It may have created a default one meanwhile.
+fn recover_tenant(from: &RegionName, ours: Option<&TenantInfo>, value: &[u8], core: &BrokerContext) -> Merged {
+    let mut theirs: TenantInfo = serde_json::from_slice(value).map_err(text_of)?;
+    if !theirs.allowed_clusters.contains(from) || !theirs.allowed_clusters.contains(&core.options.region_name) {
+        return Ok(None);
+    }
+    theirs.allowed_clusters.extend(ours.iter().flat_map(|ours| ours.allowed_clusters.iter().cloned()));
+    changed(&ours, &Some(&theirs))
 }
 
 fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], core: &BrokerContext) -> Merged {

@@ -387,7 +387,10 @@ impl Links {
         for (region, _) in
             self.out.iter().filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region))
         {
-            if env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region)) {
+            let is_eligible =
+                env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region));
+            // A standby that is ahead of a restored primary must replace it.
+            if is_eligible && !self.is_ahead(region, log, env.core) {
                 let topic = log.name().clone();
                 let region = region.clone();
                 env.out.notify(TopicEvent::StandbyOverdue { topic, region, blocks_receipts: false });

@@ -51,6 +51,9 @@ pub struct ReplicaState {
     /// It is a commit log: the origin positions of the other region's last applied record, and of its last stored one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub applied: Option<(Position, Position)>,
+    /// It is an exact copy, and has recorded the loss of messages up to here.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost: Option<Position>,
 }
 
 impl ReplicaState {
@@ -113,6 +116,8 @@ pub enum Replica {
 #[derive(Debug, Default)]
 pub struct Replicas {
     responses: Vec<(RegionName, Replica)>,
+    /// The exact copies that have come back with less than they had, each with the last entry that it had confirmed.
+    confirmed_before_loss: Vec<(RegionName, Position)>,
     /// When the replicas that lack data are reported again (`stats::missing_data`).
     pub(crate) report_at: Option<Mono>,
 }
@@ -130,6 +135,16 @@ impl Replicas {
             Replica::Open { state, .. } => Some((region, state)),
             Replica::Rejected(_) => None,
         })
+    }
+
+    pub(crate) fn confirmed_before_loss(&self, region: &RegionName) -> Option<Position> {
+        self.confirmed_before_loss.iter().find(|(name, _)| name == region).map(|(_, confirmed)| *confirmed)
+    }
+
+    pub(crate) fn record_loss(&mut self, region: &RegionName, confirmed: Position) {
+        let confirmed = self.confirmed_before_loss(region).map_or(confirmed, |earlier| earlier.max(confirmed));
+        self.confirmed_before_loss.retain(|(name, _)| name != region);
+        self.confirmed_before_loss.push((region.clone(), confirmed));
     }
 
     pub(crate) fn set(&mut self, region: &RegionName, replica: Replica) {
@@ -227,8 +242,14 @@ impl Links {
 
     /// Sends the state of the local replica on the incoming links of the `wanted` regions.
     pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
+        // The topic's progress has the primary's state. A standby reports only its own losses.
         if log.copy_role().is_some() {
-            return; // The topic's progress has the primary's state.
+            let Some(lost) = log.last_lost_entry().filter(|_| log.is_copy_standby()) else { return };
+            let state = ReplicaState { lost: Some(lost), ..ReplicaState::default() };
+            for ((region, _), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
+                send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
+            }
+            return;
         }
         let predecessor = log.record().predecessor.as_ref();
         for ((region, origin), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
@@ -240,6 +261,7 @@ impl Links {
             };
             let state = ReplicaState {
                 decided,
+                lost: None,
                 applied: applied_records(log).map(|(applied, stored)| (of_origin(applied), of_origin(stored))),
                 terminated: log.is_terminated_durably(),
                 // A former owner with an empty log may have mistaken its successor's entries for old ones.

@@ -4,7 +4,9 @@
 //! over and sent more. A cursor write tells the two apart, because a takeover fences the cursor ledger. Only after it succeeds does
 //! the sender treat the watermark as unknown.
 //!
-//! **Tests**  `region/broker/src/topic_tests/restored.rs`.
+//! If the standbys are exact copies, a link also shows that the primary or a standby has less than it had (ADR 0065, section 7).
+//!
+//! **Tests**  `region/broker/src/topic_tests/restored.rs`; `region/broker/src/topic_tests/auto_failover/rebuilds.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
@@ -12,7 +14,9 @@ use crate::log::requests::Requester;
 use crate::replication::links::Links;
 use crate::settings::CopyRole;
 use base::{Position, RegionName};
-use link::LinkPhase;
+use context::BrokerContext;
+use context::outbox::TopicEvent;
+use link::{LinkAlarm, LinkPhase};
 use wire::region::RegionFrame;
 
 /// An `Opened` frame that waits for the cursor write with this context.
@@ -22,6 +26,41 @@ pub(crate) struct OwnershipCheck {
 }
 
 impl Links {
+    /// Whether an exact copy has entries of this log that the primary has lost.
+    pub(crate) fn is_ahead(&self, region: &RegionName, log: &TopicLog, core: &BrokerContext) -> bool {
+        let Some(sender) = self.out.get(region).and_then(|link| link.sender.as_ref()) else { return false };
+        let resume = sender.resume();
+        if !log.is_copy_primary() || resume.diverged_at == Position::EARLIEST {
+            return false;
+        }
+
+        // The entries could also be of an earlier topic of this name, if the standby can have missed its deletion.
+        let namespace = log.name().namespace();
+        let has_all_deletions = core.own_failover(namespace).is_some_and(|auto| auto.is_eligible(region))
+            && core.directory.evicted_generation(namespace).is_none();
+        resume.last_forwarded.is_some() || has_all_deletions
+    }
+
+    /// Handles the alarms that show that one end of the link to an exact copy has lost entries.
+    pub(crate) fn handle_copy_alarm(
+        &mut self,
+        region: &RegionName,
+        alarm: &LinkAlarm,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if !log.is_copy_primary() {
+            return;
+        }
+        match alarm {
+            LinkAlarm::CopyAhead { .. } if self.is_ahead(region, log, env.core) => {
+                env.out.notify(TopicEvent::StandbyAhead { topic: log.name().clone(), region: region.clone() });
+            }
+            LinkAlarm::RemoteLostAcked { acked, .. } => self.replicas.or_default().record_loss(region, *acked),
+            _ => (),
+        }
+    }
+
     /// The `Opened` frame that has waited for this cursor write, with its region.
     pub(crate) fn take_checked_frame(&mut self, ctx: u64) -> Option<(RegionName, RegionFrame)> {
         let mut links = self.out.iter_mut();

@@ -53,6 +53,9 @@ pub struct RegionInventory {
     /// Unix milliseconds.
     pub taken_at: u64,
     pub offers: BTreeSet<Capability>,
+    /// The regions that it is connected to. A version without exact copies names none.
+    #[serde(default)]
+    pub connected: BTreeSet<RegionName>,
     /// Of the records that all namespaces share.
     pub digests: BTreeMap<StateKind, u64>,
 }
@@ -63,12 +66,15 @@ pub struct NamespaceInventory {
     pub name: NamespaceName,
     pub is_protected: bool,
     pub is_suspended: bool,
-    /// The region had the namespace before it started on empty disks. It does not get its own earlier messages back.
+    /// The region had the namespace before it started on old or empty disks.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_emptied: bool,
     /// It is protected without exact copies, and too large to be converted without an operator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_conversion: bool,
+    /// The standbys are exact copies. Otherwise a region does not get its own earlier messages back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_copies: bool,
     /// What its clients use in this region.
     pub needs: BTreeSet<Capability>,
     pub offers: BTreeSet<Capability>,
@@ -100,7 +106,8 @@ impl Inventory {
         let is_offered =
             |one: &&Capability| target.region.offers.contains(one) || target.namespace.offers.contains(one);
         let missing = self.namespace.needs.iter().filter(|one| !is_offered(one));
-        let mut all = Vec::from_iter(target.namespace.is_emptied.then(|| emptied(to)));
+        let emptied = target.namespace.is_emptied.then(|| Obstacle::emptied(to, self.namespace.has_copies));
+        let mut all = Vec::from_iter(emptied);
         all.extend(missing.map(|capability| lacks(capability, from, to)));
         all.extend(self.differences(target).map(|(kind, _)| self.differs(kind, target)));
         // Only the AMQP service knows whether it has any. An outage would stop automatic failovers during every upgrade.
@@ -182,10 +189,17 @@ impl Inventory {
     }
 }
 
-fn emptied(region: &RegionName) -> Obstacle {
-    let what = format!("region {region} has started on empty disks, and lacks the earlier messages");
-    let remedy = format!("run `meridian geo remove-region {region}`, and add a region with a new name and number");
-    Obstacle::new(StateKind::Messages, Severity::Blocked, what, remedy)
+impl Obstacle {
+    /// The region has lost its data of the namespace. Only an exact copy gets all of it back.
+    pub fn emptied(region: &RegionName, is_exact_copy: bool) -> Self {
+        let what = format!("region {region} has started on old or empty disks, and lacks messages that it had");
+        let remedy = if is_exact_copy {
+            "wait until it has copied them; `meridian geo status` shows its progress".to_owned()
+        } else {
+            format!("run `meridian geo remove-region {region}`, and add a region with a new name and number")
+        };
+        Self::new(StateKind::Messages, Severity::Blocked, what, remedy)
+    }
 }
 
 fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName) -> Obstacle {

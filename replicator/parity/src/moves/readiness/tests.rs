@@ -13,6 +13,7 @@ fn region(own: &str) -> Readiness {
     let region = RegionInventory {
         name: name(own),
         taken_at: 1_000_000,
+        connected: [].into(),
         offers: [Capability(StateKind::Ports, "pulsar".to_owned())].into(),
         digests: [(StateKind::Revocations, 0)].into(),
     };
@@ -22,6 +23,7 @@ fn region(own: &str) -> Readiness {
         is_protected: false,
         is_suspended: false,
         is_emptied: false,
+        has_copies: false,
         needs: region.offers.clone(),
         offers: BTreeSet::new(),
         digests: [(StateKind::Quotas, 1), (StateKind::Deletions, 2)].into(),

@@ -1,0 +1,62 @@
+//! The rules of a region that has started on empty or old disks, in the namespaces that it has marked for that (`primary` I3).
+//!
+//! **Out of scope**  Noticing empty disks (`server::emptied`); removing the mark (`broker::replication::failover::rebuilds`).
+//!
+//! **Tests**  `region/broker/src/topic_tests/auto_failover/rebuilds.rs`.
+
+use crate::BrokerContext;
+use crate::primary::Routing;
+use base::{Mono, NamespaceName, RegionName, TenantName};
+use meta_api::Write;
+use parity::StateKind;
+use tenancy::{PrimaryRecord, keys};
+
+pub fn mark(namespace: &NamespaceName) -> Write {
+    Write::Put { key: keys::emptied_key(namespace), value: "true".into() }
+}
+
+impl BrokerContext {
+    /// Whether this region had the tenant before it lost its disks. One that was restored from its bucket does not rejoin its peers.
+    pub fn has_lost_tenant(&self, tenant: &TenantName) -> bool {
+        let is_from_bucket = |namespace: &NamespaceName| {
+            self.directory.namespace_record(namespace).is_some_and(|record| !record.former_peers.is_empty())
+        };
+        self.emptied.iter().any(|namespace| namespace.tenant() == tenant && !is_from_bucket(namespace))
+    }
+
+    /// Whether a record that is newer than the stored one shows that this region is the primary, and has lost its own writes.
+    pub fn has_lost_record(&self, namespace: &NamespaceName, newer: &PrimaryRecord) -> bool {
+        let own = Some(&self.options.region_name);
+        // Only the primary changes a record without a step.
+        let version = |record: &PrimaryRecord| (record.term, record.step, record.writer.clone());
+        let has_same_step = self.directory.primary(namespace).is_some_and(|stored| version(stored) == version(newer));
+        newer.copies.is_some() && newer.home.as_ref() == own && (newer.writer.as_ref() == own || has_same_step)
+    }
+
+    /// # Errors
+    /// The reason why this region takes no link of a marked namespace from that region yet.
+    pub fn admit_rebuild(&self, now: Mono, namespace: &NamespaceName, from: &RegionName) -> Result<(), String> {
+        if !self.emptied.contains(namespace) {
+            return Ok(());
+        }
+        let own = &self.options.region_name;
+        if self.consumer_routing(namespace) == Routing::Emptied {
+            return Err(format!(
+                "region {own} has lost its data of namespace {namespace}, and waits for a new primary"
+            ));
+        }
+
+        // The region has also lost the tenant's key, and would store its messages in plaintext.
+        let Some(theirs) = self.inventories.get(now, namespace, from) else {
+            return Err(format!("region {own} waits for the state of namespace {namespace} in region {from}"));
+        };
+        let is_encrypted = theirs.namespace.needs.iter().any(|needed| needed.0 == StateKind::Keys);
+        if is_encrypted && self.keyring.tenant(namespace.tenant()).is_none() {
+            return Err(format!(
+                "region {own} has no key of tenant {}: enable its encryption there",
+                namespace.tenant()
+            ));
+        }
+        Ok(())
+    }
+}
