@@ -301,6 +301,8 @@ pub struct History {
     pub is_ordered: bool,
     /// The standbys are exact copies.
     pub has_copies: bool,
+    /// The lost region that has returned on old disks, and the step of that.
+    pub old_disks: Option<(usize, u64)>,
     /// An automatic failover runs, and no operator has overridden it.
     pub is_leased: bool,
     /// Receipts wait for the standbys.
@@ -370,6 +372,16 @@ impl History {
         self.power_losses
             .iter()
             .any(|(region, times)| self.origin_of(acked) == Some(*region) && times.contains(&acked.at))
+    }
+
+    /// Whether a process runs on old disks, and by their record, which names it as the primary. It has forgotten later acknowledgements
+    /// until it hears of its loss (ADR 0065, section 7).
+    pub fn is_restored_primary(&self, boot: u64, step: u64) -> bool {
+        let Some((region, since)) = self.old_disks else { return false };
+        let mut updates = self.primary_updates.iter().filter(|update| update.region == region && update.step >= since);
+        let Some(restored) = updates.next().filter(|first| first.serves) else { return false };
+        let mut own = std::iter::once(restored).chain(updates).filter(|update| update.boot == boot);
+        own.rfind(|update| update.step <= step).is_some_and(|update| update.epoch == restored.epoch)
     }
 
     /// Whether a region is gone, with all that only it had.

@@ -212,6 +212,11 @@ impl Host {
         }
     }
 
+    /// Gives a stopped node empty disks.
+    pub(crate) fn wipe(&mut self, options: &Options) {
+        self.storage = Storage::new(options.scale.map_or(1, |scale| scale.disks));
+    }
+
     /// Undoes `install_snapshot`.
     fn restore_current_disk(&mut self) {
         if let Some(disk) = self.current_storage.take() {

@@ -432,6 +432,20 @@ impl Region {
         }
     }
 
+    /// While no node runs: leaves what a region has after a start on empty disks, once its peers are registered again.
+    pub(crate) fn wipe(&mut self, namespace: &NamespaceName) {
+        let kept = [keys::CLUSTERS, keys::TENANTS].into_iter().flat_map(|prefix| self.meta.iter_prefix(prefix));
+        let writes = kept.map(|(key, found)| Write::Put { key: key.to_owned(), value: found.value.clone() });
+        let writes = writes.chain([context::emptied::mark(namespace)]).collect();
+        self.meta = MetaState::new();
+        self.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+    }
+
+    /// Whether it has noticed that it runs on empty or old disks, and is no exact copy again yet.
+    pub(crate) fn is_emptied(&self) -> bool {
+        self.meta.iter_prefix(keys::EMPTIED).next().is_some()
+    }
+
     /// Applies the seeded metadata bugs that trigger on a crash.
     pub(crate) fn crash(&mut self, bug: Option<Bug>) {
         if bug == Some(Bug::MetadataNotDurable)

@@ -354,6 +354,17 @@ fn exact_copies_rejoin_after_failovers() {
 }
 
 #[test]
+fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
+    for kind in [Kind::Protected, Kind::Lease] {
+        // The first seed has old disks, and the others empty ones.
+        for seed in 0..4 {
+            let options = kind.pinned_options(seed, &Pins::default()).with_wipes();
+            assert_passes(options, &format!("{} --wipes", kind.name()));
+        }
+    }
+}
+
+#[test]
 fn seeds_of_every_kind_pass_and_replay_identically() {
     for kind in Kind::all() {
         let seeds = match kind {

@@ -30,6 +30,7 @@ Options:
   --copies            the standbys of a protected namespace are exact copies
   --convert           they become exact copies during a run without failovers
   --unprotect         an unprotected namespace with a primary begins with exact copies
+  --wipes             like --copies, and a region returns on empty or old disks (protected, lease)
 
 Options that pin the shape of a composed run (`geo` takes the first two):
   --regions R
@@ -80,6 +81,7 @@ pub(super) struct Args {
     has_object_class: bool,
     has_copies: bool,
     protection_change: Option<ProtectionChange>,
+    has_wipes: bool,
     pins: Pins,
     /// The options that change a run, as they were given.
     run_flags: Vec<String>,
@@ -127,6 +129,7 @@ impl Args {
             "--copies" => self.has_copies = true,
             "--convert" => self.protection_change = Some(ProtectionChange::Convert),
             "--unprotect" => self.protection_change = Some(ProtectionChange::Unprotect),
+            "--wipes" => self.has_wipes = true,
             "--regions" => pins.regions = Some(choice(value, 1..=REGIONS_MAX, |count| count)?),
             "--shape" => pins.topology = Some(choice(value, Topology::ALL, |(name, _)| name)?.1),
             "--geography" => pins.geography = Some(choice(value, Geography::ALL, Geography::name)?),
@@ -195,6 +198,9 @@ impl Args {
         if let Some(change) = self.protection_change {
             options = options.with_protection_change(change);
         }
+        if self.has_wipes && matches!(kind, Kind::Protected | Kind::Lease) {
+            options = options.with_wipes();
+        }
         let options = if self.has_roles { options.with_roles() } else { options };
         if self.has_true_clocks { options.with_true_clocks() } else { options }
     }
@@ -212,7 +218,7 @@ fn applies(flag: &str, command: &str) -> bool {
         ("campaign" | "catch" | "mixed", _)
         | ("geo", "--regions")
         | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--shape")
-        | (_, "--copies" | "--convert" | "--unprotect") => true,
+        | (_, "--copies" | "--convert" | "--unprotect" | "--wipes") => true,
         (_, name) => name != "--with" && kind_named(command).is_some_and(Kind::is_composed),
     }
 }

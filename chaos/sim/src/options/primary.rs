@@ -24,6 +24,8 @@ pub struct PrimaryOptions {
     pub has_copies: bool,
     /// The namespace begins in the other state, and an operator changes it during the run.
     pub protection_change: Option<ProtectionChange>,
+    /// A lost region returns under its name, on empty or old disks. This needs exact copies.
+    pub has_wipes: bool,
     pub auto_failover: Option<AutoFailoverOptions>,
 }
 
@@ -108,6 +110,16 @@ impl Options {
         // The lease's assumption about clocks.
         options.clocks.iter_mut().for_each(|clocks| clocks.mono.0 = clocks.mono.0.clamp(-50_000, 50_000));
         Self { faults_for: options.faults_for + 10 * SECOND, messages: 2 * options.messages, ..options }
+    }
+
+    /// These options of a protected namespace, with exact copies and a region that loses its disks and returns.
+    #[must_use]
+    pub fn with_wipes(mut self) -> Self {
+        self.geo.primary.has_copies = true;
+        self.geo.primary.has_wipes = true;
+        self.geo.loses_region = true;
+        self.geo.fault_free = false;
+        self
     }
 
     /// The options of a seed for three regions, one of which is the primary.

@@ -68,7 +68,7 @@ impl World {
     /// Whether a client went down with its region.
     pub(super) fn is_gone(&self, client: usize) -> bool {
         let follows = self.history.has_primary && self.clients[client].follows_home();
-        !follows && self.lost.contains(&self.clients[client].region())
+        !follows && self.history.is_lost(self.clients[client].region())
     }
 
     /// Runs `act` on a client and executes its effects.

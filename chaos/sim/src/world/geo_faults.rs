@@ -37,6 +37,10 @@ pub enum GeoFault {
     Outage { region: usize, down_for: Time },
     /// All nodes crash, and their disks are lost.
     Loss { region: usize },
+    /// The disks of a region are copied, if it is running.
+    Snapshot { region: usize },
+    /// A lost region starts again under its name, on that copy or else on empty disks.
+    Wipe { region: usize },
     /// The current primary, or sometimes a standby, is cut off, paused or down.
     Isolation { for_time: Time },
     /// A voter restarts without its ballots, like a witness that has lost its disk.
@@ -86,6 +90,7 @@ impl World {
             let peace = if geo.fault_free { QUIET_PERIOD } else { 0 };
             let at = from + peace + rng.below(until - from - peace);
             self.queue.schedule(at, Event::Fault(Fault::Geo(GeoFault::Loss { region })));
+            self.plan_wipe(region, from..at);
         }
     }
 
@@ -97,6 +102,8 @@ impl World {
                 }
             }
             GeoFault::Loss { region } => self.lose(region),
+            GeoFault::Snapshot { region } => self.snapshot_region(region),
+            GeoFault::Wipe { region } => self.wipe_region(region),
             GeoFault::Isolation { for_time } => self.isolate(for_time),
             GeoFault::BallotLoss { region } => self.lose_ballots(region),
             GeoFault::OneWayCut { link, side, for_time } => {

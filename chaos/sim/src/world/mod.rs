@@ -43,6 +43,7 @@ mod store;
 mod takeover;
 mod tasks;
 mod usage;
+mod wipes;
 mod workload;
 mod zones;
 

@@ -29,6 +29,7 @@ impl World {
                     && objects::backlog(self).is_none()
                     && gateways::wrong_gateways(self).is_none()
                     && self.has_removed_lost_region()
+                    && self.has_rebuilt_wiped_region()
             }
             Phase::Moving { since } => self.has_moved(since),
             Phase::ReadBack { .. } => self.has_read_back(),

@@ -49,6 +49,7 @@ pub(super) struct Operators {
     ready_in: Option<(u64, u64)>,
     /// A rehearsal says nothing of a voter that loses its ballots afterwards.
     pub(super) has_lost_ballots: bool,
+    pub(super) wipe: super::wipes::Wipe,
 }
 
 impl Operators {
@@ -183,10 +184,12 @@ impl World {
             return true;
         }
         let over = self.operators.are_idle();
-        let living = (0..self.regions.len()).find(|region| !self.lost.contains(region));
+        let living = (0..self.regions.len()).find(|region| !self.history.is_lost(*region));
         let Some(living) = living.filter(|_| over) else { return false };
         let primary = self.regions[living].primary_record().home;
-        let is_lost = |name: &RegionName| self.lost.iter().any(|region| self.regions[*region].name == *name);
+        let is_lost = |name: &RegionName| {
+            (0..self.regions.len()).any(|region| self.regions[region].name == *name && self.has_no_data(region))
+        };
         match primary {
             Some(primary) if !is_lost(&primary) => true,
             Some(_) if self.is_election_promised(living) || self.awaits_election() => false,
@@ -199,6 +202,10 @@ impl World {
                 false
             }
         }
+    }
+
+    fn has_no_data(&self, region: usize) -> bool {
+        self.lost.contains(&region) || self.regions[region].is_emptied()
     }
 
     /// Called just before a region is lost. Notes whether it is the primary, and has a ready verdict on a standby (I3).
@@ -230,7 +237,7 @@ impl World {
 
     /// Whether a standby of a lost primary may still be elected, so that no operator steps in.
     fn awaits_election(&self) -> bool {
-        let living = (0..self.regions.len()).filter(|region| !self.lost.contains(region));
+        let living = (0..self.regions.len()).filter(|region| !self.has_no_data(*region));
         let is_eligible = |region: &crate::region::Region| {
             region.primary_record().running_failover().is_some_and(|auto| auto.is_eligible(&region.name))
         };

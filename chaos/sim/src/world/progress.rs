@@ -41,7 +41,7 @@ impl World {
 
     /// A subscription that follows the primary and lacks messages that all regions have.
     fn missing_after_move(&self) -> Option<(SubKey, usize)> {
-        let region = (0..self.regions.len()).find(|region| !self.lost.contains(region))?;
+        let region = (0..self.regions.len()).find(|region| !self.history.is_lost(*region))?;
         self.history.followed.iter().find_map(|topic| {
             let key = |name: &str| SubKey { region, topic: topic.clone(), name: name.to_owned() };
             let own = self.progress.got.iter().filter(|(sub, _)| sub.name == MOVER && sub.topic == *topic);
@@ -54,7 +54,8 @@ impl World {
 
     /// A subscription of a lost region that still lacks messages in its new region.
     fn missing_after_loss(&self) -> Option<(SubKey, usize)> {
-        let of_lost = |moved: &&Moved| self.lost.contains(&moved.from.region) && !self.lost.contains(&moved.to.region);
+        let of_lost =
+            |moved: &&Moved| self.history.is_lost(moved.from.region) && !self.history.is_lost(moved.to.region);
         self.history.moved.iter().filter(of_lost).find_map(|moved| {
             let got = self.progress.got.get(&moved.to);
             let owed = owed_messages(&self.history, moved);
@@ -100,7 +101,7 @@ impl World {
         }
         self.progress.counted = self.history.delivered.len();
         let reads_back = matches!(self.phase, Phase::ReadBack { .. });
-        let subs = self.history.subs.iter().filter(|sub| !self.lost.contains(&sub.region));
+        let subs = self.history.subs.iter().filter(|sub| !self.history.is_lost(sub.region));
         subs.filter(|sub| !reads_back || sub.name == AUDIT).find_map(|sub| {
             if self.options.loses_cached_writes() {
                 return self.missing_synced(sub);
@@ -108,7 +109,7 @@ impl World {
             let plans = self.history.producers.iter().enumerate();
             let plans = plans.filter(|(_, plan)| plan.reaches(sub.region, &sub.topic));
             let of_lost = |plan: &ProducerPlan| {
-                self.lost.contains(&plan.region) || self.history.has_primary && !self.lost.is_empty()
+                self.history.is_lost(plan.region) || self.history.has_primary && !self.history.lost.is_empty()
             };
             let counts =
                 plans.map(|(index, plan)| if of_lost(plan) { self.survived(index, sub) } else { plan.messages });
@@ -138,7 +139,7 @@ impl World {
     fn survived(&self, producer: usize, sub: &SubKey) -> u64 {
         let audits = self.progress.got.iter().filter(|(audit, _)| audit.name == AUDIT && audit.topic == sub.topic);
         let counts = |audit: &SubKey| match self.history.backfills {
-            true => !self.lost.contains(&audit.region),
+            true => !self.history.is_lost(audit.region),
             false => audit.region == sub.region,
         };
         let of_producer = |got: &BTreeSet<Message>| got.iter().filter(|message| message.producer == producer).count();

@@ -19,7 +19,9 @@ impl World {
     pub(super) fn has_removed_lost_region(&mut self) -> bool {
         let removes =
             self.options.geo.loses_region && Rng::new(self.options.seed).fork("removal").percent(REMOVAL_PERCENT);
-        let Some(lost) = self.lost.first().filter(|_| removes) else { return true };
+        let Some(lost) = self.lost.first().filter(|_| removes && !self.options.geo.primary.has_wipes) else {
+            return true;
+        };
         let name = self.regions[*lost].name.clone();
         let survivors = (0..self.regions.len()).filter(|region| !self.lost.contains(region));
         let knowing: Vec<_> =

@@ -1,0 +1,92 @@
+//! A lost region that returns under its name, on empty or old disks (ADR 0065, section 7).
+//!
+//! Its clients stay gone, and the checks treat the messages that only it had as lost.
+//!
+//! **Invariants**
+//! - I1  the region becomes an exact copy again, and the primary after a switchover: a run does not end before. The other regions then
+//!   follow its logs, so their readers notice what it lacks.
+
+use super::geo_faults::GeoFault;
+use super::{Event, Fault, World};
+use crate::options::NAMESPACE;
+use crate::queue::{MS, SECOND, Time};
+use base::NamespaceName;
+use std::ops::Range;
+
+const OLD_DISKS_PERCENT: u64 = 40;
+/// The region returns before or after its successor takes over.
+const DOWN_FOR_MAX: Time = 8 * SECOND;
+const SWITCHOVER_INTERVAL: Time = 5 * SECOND;
+
+#[derive(Debug, Default)]
+pub(super) struct Wipe {
+    /// The region, until it has been the primary again.
+    awaited: Option<usize>,
+    has_snapshot: bool,
+    switch_over_at: Time,
+}
+
+impl World {
+    /// `running` ends when the region is lost.
+    pub(super) fn plan_wipe(&mut self, region: usize, running: Range<Time>) {
+        if !self.options.geo.primary.has_wipes {
+            return;
+        }
+        self.operators.wipe.awaited = Some(region);
+        let mut rng = self.rng.nemesis.fork("wipes");
+        if rng.percent(OLD_DISKS_PERCENT) {
+            let at = rng.range(running.start, running.end);
+            self.queue.schedule(at, Event::Fault(Fault::Geo(GeoFault::Snapshot { region })));
+        }
+        let at = running.end + rng.range(100 * MS, DOWN_FOR_MAX);
+        self.queue.schedule(at, Event::Fault(Fault::Geo(GeoFault::Wipe { region })));
+    }
+
+    pub(super) fn snapshot_region(&mut self, region: usize) {
+        let hosts = self.hosts_of(region);
+        if hosts.iter().any(|host| self.hosts[*host].process.is_none()) {
+            return;
+        }
+        hosts.into_iter().for_each(|host| self.hosts[host].snapshot_disk());
+        self.regions[region].snapshot_metadata();
+        self.operators.wipe.has_snapshot = true;
+    }
+
+    pub(super) fn wipe_region(&mut self, region: usize) {
+        let has_snapshot = self.operators.wipe.has_snapshot;
+        self.trace.record(self.now, format_args!("region {region} returns; old disks: {has_snapshot}"));
+        if has_snapshot {
+            self.regions[region].restore_metadata();
+            self.history.old_disks = Some((region, self.step));
+        } else {
+            self.regions[region].wipe(&NamespaceName::new(NAMESPACE.0, NAMESPACE.1).expect("a valid name"));
+        }
+        self.lost.remove(&region);
+        // Its meters have gone back with its disks.
+        self.history.usage.retain(|(of, _)| *of != region);
+        for host in self.hosts_of(region) {
+            if has_snapshot {
+                self.hosts[host].install_snapshot();
+            } else {
+                self.hosts[host].wipe(&self.options);
+            }
+            self.queue.schedule(self.now, Event::Fault(Fault::Restart { host }));
+        }
+    }
+
+    /// I1. Called when no move is running, and the clients have got everything.
+    pub(super) fn has_rebuilt_wiped_region(&mut self) -> bool {
+        let Some(region) = self.operators.wipe.awaited else { return true };
+        if self.lost.contains(&region) || self.regions[region].is_emptied() {
+            return false;
+        }
+        let name = Some(&self.regions[region].name);
+        if self.regions.iter().all(|other| other.primary_record().home.as_ref() == name) {
+            self.operators.wipe.awaited = None;
+        } else if self.now >= self.operators.wipe.switch_over_at {
+            self.operators.wipe.switch_over_at = self.now + SWITCHOVER_INTERVAL;
+            self.move_primary(region, true);
+        }
+        false
+    }
+}
