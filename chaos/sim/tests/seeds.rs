@@ -344,7 +344,7 @@ fn exact_copies_rejoin_after_failovers() {
     // Each has a tail. The Kafka seeds also have held results, and offsets that the failover loses.
     let seeds =
         [(Kind::Protected, 9), (Kind::Protected, 109), (Kind::Lease, 5), (Kind::Lease, 44), (kafka, 4), (kafka, 43)];
-    for (kind, seed) in seeds.into_iter().chain([(Kind::Workload(Workload::Mqtt), 19)]) {
+    for (kind, seed) in seeds.into_iter().chain([(Kind::Workload(Workload::Mqtt), 19), (kafka, 36)]) {
         let mut options = kind.pinned_options(seed, &pins);
         assert!(options.geo.primary.protected);
         options.geo.primary.has_copies = true;

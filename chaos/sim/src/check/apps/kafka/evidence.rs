@@ -52,6 +52,20 @@ impl<'a> Evidence<'a> {
         self.history.has_copies && self.has_failover && self.history.final_reads.iter().any(lacks)
     }
 
+    /// Whether the record was in the tail of a former primary at the time of this fetch, and that region was then forced to take over
+    /// again before it had rejoined. Its tail stays in place then, which ADR 0065 lists as a limit.
+    pub(super) fn is_in_revived_tail(&self, offset: i64, record: RecordNumber, fetch: &Fetch) -> bool {
+        let region = fetch.trip.region;
+        let Some((writer, _)) = self.history.records[record].stored_at.filter(|at| at.0 != region && at.1 == offset)
+        else {
+            return false;
+        };
+        let has_returned = self.moves.iter().any(|(to, step)| *to == writer && *step > fetch.trip.sent);
+        let next = fetch.records.range(offset..).next().map_or(fetch.offsets.end, |(next, _)| *next);
+        let crosses_gap = next.abs_diff(offset) > tenancy::ELECTION_GAP / 2;
+        self.history.has_copies && self.has_failover && has_returned && crosses_gap
+    }
+
     /// Equal for regions whose offsets and groups must agree.
     pub(super) fn log_id(&self, region: usize) -> usize {
         if self.has_failover || self.history.has_several_writers { region } else { 0 }

@@ -77,7 +77,9 @@ pub(super) fn check_complete_fetches(evidence: &Evidence<'_>) -> Vec<String> {
     let history = evidence.history;
     let gaps = history.fetches.iter().chain(&history.uncommitted_fetches).filter_map(|fetch| {
         let mut stored = evidence.log(fetch.trip.region, &fetch.partition).range(fetch.offsets.clone());
-        let (offset, number) = stored.find(|(offset, _)| !fetch.records.contains_key(offset))?;
+        let (offset, number) = stored.find(|&(&offset, &number)| {
+            !fetch.records.contains_key(&offset) && !evidence.is_in_revived_tail(offset, number, fetch)
+        })?;
         Some(format!("record {number} at offset {offset} is missing from {fetch:?}"))
     });
     gaps.collect()
