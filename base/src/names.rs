@@ -353,7 +353,7 @@ impl TopicName {
         self.is_persistent() && self.local() == Self::TXN_LOG
     }
 
-    /// Whether this is one of those two.
+    /// Whether this is a namespace's commit log or its transaction log.
     pub fn records_transactions(&self) -> bool {
         self.is_commit_log() || self.is_txn_log()
     }

@@ -383,8 +383,8 @@ pub(crate) fn find_coordinator(
     })
 }
 
-/// The owner of each transaction coordinator; or one result for all, if this region does not serve the namespace or that has a
-/// transaction log.
+/// The owner of each of the region's transaction coordinators. There is one result for all of them if another region serves the
+/// namespace, or if the namespace has its own transaction log.
 fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Error>>> {
     let groups = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
     let scope = scope.clone();
