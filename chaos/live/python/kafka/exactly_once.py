@@ -68,6 +68,7 @@ class Pipeline(ExitStack):
                 producer.produce("input", str(self.sent), key=str(index), partition=index)
             self.sent += 1
             producer.poll(0)
+        producer.flush(TIMEOUT)
 
     def kill_processors(self):
         for process in self.processes.values():

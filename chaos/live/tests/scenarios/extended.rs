@@ -326,6 +326,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("geo/exact_copies.py", 65),
     // Replicas that differ become exact copies under load, and multi-writer replicas again.
     waiting("geo/conversion.py", 70),
+    // Twenty seeded faults and commands under connected clients, Kafka Streams, a function and a mirror.
+    timed("geo/random_actions.py", 200),
     // Python's producers send without a pause through switchovers.
     waiting("geo/busy_producers.py", 25),
     // In the playground, messages continue after the primary is cut off.
