@@ -297,6 +297,15 @@ groups:
           summary: 'Standby region {{ $labels.remote_cluster }} is not ready to take over {{ $labels.namespace }} from {{ $labels.cluster }}'
           remedy: >-
             `meridian geo check --to {{ $labels.remote_cluster }} --namespace {{ $labels.namespace }}` prints each obstacle and its remedy.
+      - alert: MeridianLateMessagesHeld
+        expr: sum by (cluster, namespace) (meridian_late_messages_held) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Region {{ $labels.cluster }} holds {{ $value }} late messages of {{ $labels.namespace }} that no consumer has received'
+          remedy: >-
+            `meridian geo late list --namespace {{ $labels.namespace }}` says why. Publish or drop them with the same command.
       - alert: MeridianPublishingHeld
         expr: meridian_publishing_held == 1
         for: 1m

@@ -395,6 +395,21 @@ tests:
               summary: Region east deletes no offloaded objects, because it cannot confirm that it alone owns them
               remedy: Run `meridian doctor --running`, and read the cause in the metadata leader's log. A copy of the region's data directory may use the same bucket.
 
+  - name: held late messages are counted over a namespace's topics
+    interval: 1m
+    input_series:
+      - {series: 'meridian_late_messages_held{cluster="east", namespace="acme/orders", topic="a"}', values: 2x9}
+      - {series: 'meridian_late_messages_held{cluster="east", namespace="acme/orders", topic="b"}', values: 3x9}
+    alert_rule_test:
+      - {alertname: MeridianLateMessagesHeld, eval_time: 4m}
+      - alertname: MeridianLateMessagesHeld
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: acme/orders}
+            exp_annotations:
+              summary: Region east holds 5 late messages of acme/orders that no consumer has received
+              remedy: '`meridian geo late list --namespace acme/orders` says why. Publish or drop them with the same command.'
+
   - name: a standby is not ready if any node knows of an obstacle
     interval: 1m
     input_series:

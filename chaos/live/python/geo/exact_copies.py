@@ -85,6 +85,10 @@ def main(folder: str, nodes: int = 1) -> None:
     east.start()
     until("east holds the repeated results", lambda: held(west).keys() == set(OUTPUTS), 3 * TIMEOUT)
     assert all(reasons["input"] >= len(repeated) for reasons in held(west).values()), held(west)
+    until(
+        "the metrics show them",
+        lambda: any("meridian_late_messages_held{" in node.ask("GET", "/metrics")[1] for node in east.nodes),
+    )
     for protocol, found in late_messages.marks(west, 3).items():
         assert found == {0: None, 1: "east", 2: None}, (protocol, found)
     assert_each_result_once(west, *OUTPUTS)

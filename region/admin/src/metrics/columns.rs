@@ -114,6 +114,11 @@ pub(super) const CACHING: &[Column<CachingMetrics>] = &[
 ];
 
 #[rustfmt::skip]
+pub(super) const LATE: &[Column<u64>] = &[
+    sum("meridian_late_messages_held", "Messages of a former primary that wait for an operator.", |own| number(*own)),
+];
+
+#[rustfmt::skip]
 pub(super) const DELAYS: &[Column<DelayMetrics>] = &[
     sum("meridian_delayed_messages", "Messages that are not due yet.", |own| number(own.pending)),
     sum("pulsar_delayed_message_index_size_bytes", "Memory of the index of delayed messages.", |own| number(own.index_memory_bytes)),

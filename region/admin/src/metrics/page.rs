@@ -10,8 +10,8 @@
 //! **Out of scope**  The metric definitions (`columns`, `node`), the text format (`text`).
 
 use super::columns::{
-    BACKLOG, CACHING, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, OFFLOAD, REPAIRS, REPLICATION, SUBSCRIPTION,
-    TOPIC, TRANSACTIONS,
+    BACKLOG, CACHING, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, LATE, OFFLOAD, REPAIRS, REPLICATION,
+    SUBSCRIPTION, TOPIC, TRANSACTIONS,
 };
 use super::groups::{FEW_GROUPS_MAX, GROUPS_MAX, GroupMetrics};
 use super::node;
@@ -175,6 +175,7 @@ fn series_of_common(topics: &[&TopicMetrics], counters: &Counters) -> usize {
         + if_used(|own| own.compaction.is_some(), COMPACTION.len())
         + if_used(|own| own.delays.is_some(), DELAYS.len())
         + if_used(|own| own.caching.is_some(), CACHING.len())
+        + if_used(|own| own.held_late_messages.is_some(), LATE.len())
         + if_used(|own| own.offload.is_some(), OFFLOAD.len());
     features + TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
 }
@@ -204,6 +205,7 @@ struct Tables {
     compaction: Table<CompactionMetrics>,
     delays: Table<DelayMetrics>,
     caching: Table<CachingMetrics>,
+    late: Table<u64>,
     offload: Table<OffloadMetrics>,
     subscriptions: Table<SubscriptionMetrics>,
     consumers: Table<f64>,
@@ -223,6 +225,7 @@ impl Tables {
             compaction: Table::new(COMPACTION),
             delays: Table::new(DELAYS),
             caching: Table::new(CACHING),
+            late: Table::new(LATE),
             offload: Table::new(OFFLOAD),
             subscriptions: Table::new(SUBSCRIPTION),
             consumers: Table::new(CONSUMER),
@@ -274,6 +277,7 @@ impl Tables {
         self.compaction.add(labels, features_of(topics).flat_map(|own| &own.compaction));
         self.delays.add(labels, features_of(topics).flat_map(|own| &own.delays));
         self.caching.add(labels, features_of(topics).flat_map(|own| &own.caching));
+        self.late.add(labels, features_of(topics).flat_map(|own| &own.held_late_messages));
         self.offload.add(labels, features_of(topics).flat_map(|own| &own.offload));
         for (reason, count) in DropReason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
             self.drops.add(&labels.and("reason", reason.name()), [count]);
@@ -289,6 +293,7 @@ impl Tables {
         families.add_table(self.compaction);
         families.add_table(self.delays);
         families.add_table(self.caching);
+        families.add_table(self.late);
         families.add_table(self.offload);
         families.add_table(self.subscriptions);
         families.add_table(self.consumers);

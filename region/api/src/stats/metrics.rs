@@ -53,6 +53,8 @@ pub struct FeatureMetrics {
     pub delays: Option<DelayMetrics>,
     pub offload: Option<OffloadMetrics>,
     pub caching: Option<CachingMetrics>,
+    /// The late messages that wait for an operator.
+    pub held_late_messages: Option<u64>,
 }
 
 /// Write caching.

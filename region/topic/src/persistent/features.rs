@@ -36,7 +36,9 @@ impl Topic {
             unsynced_entries: unsynced.map_or(0, |first| log.chain().entries_after(first) + 1),
             was_truncated: log.was_truncated(),
         };
+        let held_late_messages = log.tail_state().held.values().map(|held| held.messages).sum();
         let features = FeatureMetrics {
+            held_late_messages: Some(held_late_messages).filter(|messages| *messages > 0),
             caching: (log.settings().caching.is_some() || caching.was_truncated).then_some(caching),
             transactions: Some(transactions).filter(|counts| *counts != TransactionCounts::default()),
             compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
