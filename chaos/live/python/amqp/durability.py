@@ -64,9 +64,9 @@ def trimmed_stream(node):
     fill(channel, "trimmed", [5, 6])
 
 
-def check_trimmed(node):
+def check_trimmed(node, gap=0):
     fill(channel := channel_of(node), "trimmed", [7])
-    assert (got := Reader(channel, "trimmed", 0).take(3)) == numbered([5, 6, 7]), got
+    assert (got := Reader(channel, "trimmed", 0).take(3)) == [*numbered([5, 6]), (7 + gap, b"7")], got
 
 
 def restore():
@@ -143,7 +143,7 @@ def failover():
     NODES.remove(east)
     regions.geo("failover", "west")
     check_state(west, shards)
-    check_trimmed(west)
+    check_trimmed(west, gap=1 << 32)
 
 
 if __name__ == "__main__":
