@@ -312,7 +312,9 @@ fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
         return log.chain().contains(position) && !log.is_aborted(position);
     }
     let has_end = |end: Position| has_same_writer(end, entry.message_end) && entry.message_end <= end;
-    log.tenure_ends().into_iter().any(has_end) || log.had_received(position)
+    // A link between replicas has left out the entries that were kept from its region.
+    let was_received = entry.hold != Some(HoldReason::Restricted) && log.had_received(position);
+    was_received || log.tenure_ends().into_iter().any(has_end)
 }
 
 /// With the mark of a late message, unless it has that or cannot get it.

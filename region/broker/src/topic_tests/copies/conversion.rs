@@ -9,9 +9,11 @@ use crate::topic_tests::primary::{self, change_primary, namespace};
 use crate::topic_tests::replicated::{EAST, Regions, WEST, region};
 use crate::topic_tests::txn_fixture::{self, Txn};
 use api::admin_command::{AdminReply, TopicOp};
+use api::late::LateOp;
 use context::BrokerOptions;
 use managed::SetName;
 use tenancy::{PrimaryRecord, PrimaryTransition, Retention, keys};
+use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
 use wire::region::RegionFrame;
 
@@ -184,4 +186,20 @@ fn a_small_namespace_is_converted_once_its_regions_have_been_connected_for_a_whi
     run(&mut regions, 20);
     assert!(is_converted(&regions));
     assert_equal_logs(&regions);
+}
+
+#[test]
+fn a_message_that_was_restricted_to_the_standby_is_held_there_until_that_is_the_primary() {
+    let mut regions = multi_writer();
+    let metadata = MessageMetadata { replicate_to: vec!["__local__".to_owned()], ..Default::default() };
+    regions.brokers[WEST].send(1, 100, metadata, b"local");
+    regions.publish(WEST, &["w3"]);
+    convert(&mut regions, EAST);
+    assert_eq!(read(&mut regions, EAST, 5), ["e1", "e2", "w1", "w2", "w3"]);
+
+    regions.brokers[EAST].close(5);
+    switch_over(&mut regions, EAST);
+    regions.brokers[WEST].topic_op(TopicOp::Late(LateOp::Publish(None)));
+    run(&mut regions, 2);
+    assert_eq!(read(&mut regions, WEST, 5), ["e1", "e2", "w1", "w2", "w3", "local"]);
 }
