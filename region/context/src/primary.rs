@@ -173,7 +173,7 @@ impl BrokerContext {
     /// The numbers of the namespace's transaction log, if that has its transactional ids for this region.
     pub fn txn_log_of(&self, namespace: &NamespaceName) -> Option<tenancy::LogCopies> {
         let former = self.former_copies(namespace).filter(|former| former.primary == self.options.region_name);
-        self.log_copies(namespace).or(former.map(|former| former.copies))
+        self.log_copies(namespace).or_else(|| former.map(|former| former.copies))
     }
 
     /// Whether a transaction's commit is written to the namespace's commit log, for its standbys.

@@ -69,12 +69,11 @@ pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
             mirror.new_namespaces = Some(NewNamespaces {
                 primary,
                 regions: body.regions.clone(),
-                has_copies: body.has_copies.or(before.map(|own| own.has_copies)).unwrap_or(false),
+                has_copies: body.has_copies.unwrap_or_else(|| before.is_some_and(|own| own.has_copies)),
                 holds_late_messages: body
                     .holds_late_messages
-                    .or(before.map(|own| own.holds_late_messages))
-                    .unwrap_or(false),
-                geo_durability: body.geo_durability.or(before.and_then(|own| own.geo_durability)),
+                    .unwrap_or_else(|| before.is_some_and(|own| own.holds_late_messages)),
+                geo_durability: body.geo_durability.or_else(|| before?.geo_durability),
             });
         }
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })

@@ -54,7 +54,8 @@ impl TopicLog {
         while ends.pop_if(|end| end.ledger.region() == own && end.ledger.tenure() >= tenure).is_some() {}
         let Some(&end) = ends.last() else { return };
 
-        let primary = former.and_then(|former| env.core.number_of(&former.primary)).unwrap_or(end.ledger.region());
+        let primary =
+            former.and_then(|former| env.core.number_of(&former.primary)).unwrap_or_else(|| end.ledger.region());
         let is_last = end == self.ledger.chain().last_stored();
         let may_have_open_txns = former.is_some() && primary != own && is_last && end.ledger.region() != own;
         self.rare.or_default().common = Some(CommonPart { end, primary, may_have_open_txns });

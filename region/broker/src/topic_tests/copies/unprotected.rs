@@ -61,11 +61,11 @@ fn a_consumer_moves_between_the_regions_with_growing_ids_and_its_acknowledgement
     regions.publish(EAST, &["c", "d", "e"]);
     let mut client = Client::consumer(SubType::Exclusive, true);
     client.connect(&mut regions, EAST);
-    assert_eq!(client.process(&mut regions, 3), ["a", "b", "c", "d", "e"]);
+    assert_eq!(client.process(&mut regions, 2), ["a", "b", "c", "d", "e"]);
     client.connect(&mut regions, WEST);
-    assert_eq!(client.process(&mut regions, 2), ["c", "d", "e"]);
-    client.connect(&mut regions, EAST);
     assert_eq!(client.process(&mut regions, 1), ["d", "e"]);
+    client.connect(&mut regions, EAST);
+    assert_eq!(client.receive(&mut regions), ["e"]);
 
     convert(&mut regions, EAST);
     connect_producer(&mut regions, EAST);
