@@ -175,7 +175,7 @@ impl Chain {
         }
     }
 
-    /// Corrects the size of a closed ledger.
+    /// Corrects the size of a ledger.
     pub(crate) fn resize(&mut self, ledger: LedgerId, bytes: u64) {
         let Ok(index) = self.links.binary_search_by_key(&ledger, |link| link.info.ledger) else { return };
         self.links[index].info.bytes = bytes;

@@ -196,13 +196,11 @@ impl Account {
         if position.entry == EntryId(0) && bytes > 0 {
             work.measured = Some((position.ledger, 0));
         }
-        let Some((ledger, sum)) = work.measured.as_mut().filter(|(ledger, _)| *ledger == position.ledger) else {
+        let Some((_, sum)) = work.measured.as_mut().filter(|(ledger, _)| *ledger == position.ledger) else {
             return;
         };
         *sum += bytes;
-        if log.chain().end_of_closed(*ledger) == Some(position) {
-            log.correct_bytes(env.now, *ledger, *sum);
-        }
+        log.correct_bytes(env.now, position, *sum);
     }
 
     /// Makes all possible progress; true if the topic was loaded only to be counted and can be unloaded now.

@@ -3,7 +3,7 @@
 use super::TopicLog;
 use crate::TopicEnv;
 use crate::settings::TopicSettings;
-use base::{LedgerId, Mono, Now, Position};
+use base::{Mono, Now, Position};
 use managed::{FreeRule, OffloadInput, ReadCounts, TrimHolder};
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,8 +50,8 @@ impl TopicLog {
         }
     }
 
-    pub(crate) fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64) {
-        self.ledger.correct_bytes(now, ledger, bytes, &mut self.ledger_fx);
+    pub(crate) fn correct_bytes(&mut self, now: Now, end: Position, bytes: u64) {
+        self.ledger.correct_bytes(now, end, bytes, &mut self.ledger_fx);
     }
 
     /// Offloads the closed ledgers before that of `position`, at an operator's request.

@@ -5,7 +5,7 @@ use super::ManagedLedger;
 use crate::context::Fx;
 use crate::store::Change;
 use crate::{LedgerRecord, TrimHolder};
-use base::{LedgerId, Now, Position};
+use base::{Now, Position};
 
 impl ManagedLedger {
     /// Prevents trimming after `position`, until this holder's next call; [`Position::LATEST`] releases the hold. Not durable.
@@ -15,16 +15,18 @@ impl ManagedLedger {
         }
     }
 
-    /// Sets the exact size of a closed ledger. Recovery reads only the tail and therefore estimates it.
-    pub fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64, fx: &mut Fx) {
-        let wrong = self.chain.info(ledger).filter(|info| info.closed_ms.is_some() && info.bytes != bytes);
-        let last_part = self.store.record().parts_of(ledger).last();
-        let Some(mut record) = last_part.filter(|_| wrong.is_some() && self.is_open()).cloned() else { return };
-        let earlier_parts = self.store.record().parts_of(ledger).filter(|part| part.id != record.id);
+    /// Sets the exact size of the closed ledger that ends at `end`, if there is one. Recovery reads only the tail and therefore estimates
+    /// it. In a copy, `bytes` includes the earlier parts of that position's ledger, and later parts may follow.
+    pub fn correct_bytes(&mut self, now: Now, end: Position, bytes: u64, fx: &mut Fx) {
+        let parts = || self.store.record().parts_of(end.ledger);
+        let closed = parts().find(|part| part.closed_ms.is_some() && part.entries > 0 && part.last_position() == end);
+        let Some(part) = closed.filter(|_| self.is_open()) else { return };
+        let earlier_parts = parts().take_while(|earlier| earlier.id != part.id);
         let earlier_bytes: u64 = earlier_parts.map(LedgerRecord::plain_bytes).sum();
-        let Some(own_bytes) = bytes.checked_sub(earlier_bytes) else { return };
-        record.bytes = record.bytes - record.plain_bytes() + own_bytes;
-        self.chain.resize(ledger, bytes);
+        let estimate = part.plain_bytes();
+        let Some(own_bytes) = bytes.checked_sub(earlier_bytes).filter(|own| *own != estimate) else { return };
+        let record = LedgerRecord { bytes: part.bytes - estimate + own_bytes, ..part.clone() };
+        self.chain.resize(end.ledger, self.chain.bytes_of(end.ledger).saturating_sub(estimate) + own_bytes);
         self.store.change(Change::EndLedger { record });
         self.settle(now, fx);
     }

@@ -102,7 +102,8 @@ fn a_paged_log_is_read_corrected_and_trimmed_across_takeovers() {
     let mut rig = small_pages();
     let cursor = rig.cursor("s", Position::EARLIEST);
     let positions = rig.add(0..150);
-    rig.log.correct_bytes(rig.now, positions[9].ledger, 111, &mut rig.fx);
+    let end = rig.log.chain().end_of_closed(positions[9].ledger).unwrap();
+    rig.log.correct_bytes(rig.now, end, 111, &mut rig.fx);
     rig.log.set_retention(rig.now, Retention::NONE, &mut rig.fx);
     rig.ack_up_to(cursor, positions[5]).unwrap();
     rig.reopen();
