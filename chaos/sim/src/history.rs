@@ -374,6 +374,16 @@ impl History {
             .any(|(region, times)| self.origin_of(acked) == Some(*region) && times.contains(&acked.at))
     }
 
+    /// Whether an exact copy learned in these steps that another region had taken over in a failover. It then continues from that
+    /// region's progress, which may lack its own last acknowledgements (ADR 0065).
+    pub fn has_replaced_progress(&self, region: usize, steps: std::ops::Range<u64>) -> bool {
+        let updates = || self.primary_updates.iter().filter(|update| update.region == region);
+        let term_before =
+            updates().filter(|update| update.step <= steps.start && update.serves).map(|update| update.epoch.0).max();
+        let is_deposed = |update: &PrimaryUpdate| !update.serves && Some(update.epoch.0) > term_before;
+        self.has_copies && updates().filter(|update| steps.contains(&update.step)).any(is_deposed)
+    }
+
     /// Whether a process runs on old disks, and by their record, which names it as the primary. It has forgotten later acknowledgements
     /// until it hears of its loss (ADR 0065, section 7).
     pub fn is_restored_primary(&self, boot: u64, step: u64) -> bool {

@@ -23,6 +23,7 @@ pub(super) fn check_ack_durability(history: &History, found: &mut Vec<Violation>
         for part in std::iter::once(None).chain(parts.map(Some)) {
             if let Some((step, boot)) = answered.get(&(&delivered.sub, delivered.position, part))
                 && *step < delivered.step
+                && !history.has_replaced_progress(delivered.sub.region, *step..delivered.step)
                 && !history.is_restored_primary(delivered.boot, delivered.step)
                 // A frozen owner briefly continues with stale state: only an owner that opened the log later must know.
                 && loads.opened_at(&delivered.sub, delivered.boot, delivered.step) >= loads.opened_at(&delivered.sub, *boot, *step)
