@@ -1,11 +1,20 @@
 """The election, `geo check`, `geo status`, `doctor` and the metrics agree on whether a standby can take over."""
 
+import os
 import sys
 
 from geo.auto_failover import await_takeover
 from geo.kinds import NAMESPACE, TOPICS, publish
 from geo.links import Site
-from geo.witness import Witness, await_eligible, protect, regions_with_witness, serves, standby_state
+from geo.witness import (
+    CONVERT_VARIABLE,
+    Witness,
+    await_eligible,
+    protect_without_copies,
+    regions_with_witness,
+    serves,
+    standby_state,
+)
 from region import until
 
 
@@ -52,7 +61,7 @@ def lost_witness(east: Site, west: Site, witness: Witness) -> None:
 
 
 def rebuilt_replica(east: Site, west: Site) -> None:
-    """A former primary does not get its own messages back."""
+    """A former primary that is no exact copy does not get its own messages back."""
     east.http("PUT", f"{TOPICS}/jobs/subscription/app")
     publish(east, "jobs", ["one", "two"])
     until("west is the primary", lambda: east.cli("geo", "switchover", "--namespace", NAMESPACE, "--to", "west")[0] == 0)
@@ -84,9 +93,10 @@ def commands_say_what_they_disarm(east: Site, west: Site) -> None:
 
 
 def main(folder: str) -> None:
+    os.environ[CONVERT_VARIABLE] = "0"
     _, east, west, witness = regions_with_witness(folder)
     try:
-        protect(east, "--auto-failover", "3s")
+        protect_without_copies(east, "--auto-failover", "3s")
         expect_ready(east, west)
         lost_witness(east, west, witness)
         rebuilt_replica(east, west)
