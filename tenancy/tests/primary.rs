@@ -207,7 +207,7 @@ fn log_copies_i1_and_i2_a_failover_passes_every_move_that_its_region_has_missed(
 #[test]
 fn log_copies_i3_tenures_keep_growing_when_the_protection_ends_and_begins_again() {
     let tenure = |record: &PrimaryRecord| {
-        record.copies.or(record.former_copies.as_ref().map(|former| former.copies)).unwrap().tenure.0
+        record.copies.or_else(|| record.former_copies.as_ref().map(|former| former.copies)).unwrap().tenure.0
     };
     let protect = |record: PrimaryRecord, primary: &str| {
         record.apply(set(primary), None, author(primary, 0)).unwrap().with_protection(true).unwrap().converted(0)

@@ -376,6 +376,9 @@ pub struct TopicDrain {
     pub untold: u64,
     /// Regions that must not become primary because of this topic, with the reason and the remedy.
     pub blockers: BTreeMap<RegionName, String>,
+    /// Standbys that have set messages aside, and have not yet copied them from the primary.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rejoining: Vec<RegionName>,
     /// These three are as in `parity::DrainStatus`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing_in: Vec<(RegionName, parity::Obstacle)>,

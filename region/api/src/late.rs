@@ -16,11 +16,12 @@ pub enum HoldReason {
     Terminated,
     Untracked,
     Restricted,
+    Lost,
 }
 
 impl HoldReason {
     /// In the order of their stored numbers, from 1.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Input,
         Self::Superseded,
         Self::Repeated,
@@ -30,6 +31,7 @@ impl HoldReason {
         Self::Terminated,
         Self::Untracked,
         Self::Restricted,
+        Self::Lost,
     ];
 
     pub fn name(self) -> &'static str {
@@ -43,6 +45,7 @@ impl HoldReason {
             Self::Terminated => "terminated",
             Self::Untracked => "untracked",
             Self::Restricted => "restricted",
+            Self::Lost => "lost",
         }
     }
 
@@ -58,6 +61,7 @@ impl HoldReason {
             Self::Untracked => {
                 "the topic cannot record more late messages of this failover, so it may publish one twice"
             }
+            Self::Lost => "the primary region had lost it before the conversion; consumers may have received it",
             Self::Restricted => "its producer has kept it from the primary region; publish it after a switchover here",
         }
     }

@@ -2,6 +2,7 @@
 //! primary region, sync frames, and the sending links (`links`).
 
 mod links;
+mod standby_retention;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

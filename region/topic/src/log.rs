@@ -30,6 +30,7 @@ mod outgoing;
 pub(crate) mod own_cursor;
 mod placeholders;
 pub mod record;
+pub(crate) mod rejoining;
 pub mod replay;
 pub mod requests;
 mod saved_state;

@@ -419,12 +419,14 @@ fn continue_time_search(step: TimeStep, log: &mut TopicLog, env: &mut TopicEnv<'
 /// Responds with the offset here of a consumer that is at `offset` in another region.
 pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &BrokerContext) -> AdminReply {
     let start = start_offset(log).min(log.state().next_index);
+    let committed = offset;
     // The log may end with a gap, in which a consumer that has read everything keeps its offset.
     let unmapped = if log.copy_role().is_some() { offset.clamp(start, log.state().next_index) } else { start };
     let offset = log.offset_map().map_or(unmapped, |map| match map.translate(from, offset, start) {
         end if end >= map.layout().end() && log.copy_role().is_none() => offset.min(log.state().next_index).max(end),
         unread => unread,
     });
+    let offset = log.translate_before_conversion(from, committed, start).map_or(offset, |earlier| earlier.min(offset));
     AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
 }
 

@@ -36,6 +36,8 @@ pub struct TopicSettings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CopyRole {
     pub tenure: base::Tenure,
+    /// The tenure in which the copies began.
+    pub first_tenure: base::Tenure,
     pub primary: base::RegionId,
     pub is_primary: bool,
 }
@@ -55,6 +57,7 @@ impl CopyRole {
         let number = core.number_of(primary).unwrap_or(base::RegionId(0));
         (is_primary || remote_regions.contains(primary)).then_some(Self {
             tenure: copies.tenure,
+            first_tenure: copies.first_tenure,
             primary: number,
             // A region that has lost its data follows the next primary, and changes nothing until then.
             is_primary: is_primary && !core.emptied.contains(name.namespace()),

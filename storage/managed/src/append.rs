@@ -16,7 +16,7 @@
 
 use crate::chain::Chain;
 use crate::context::{Context, Fx, relay_all};
-use crate::record::addresses::position_in;
+use crate::record::addresses::{ledger_after, position_in};
 use crate::record::{LedgerRecord, LedgerStart};
 use crate::store::{Change, RecordStore};
 use crate::{AddRejected, ManagedEffect};
@@ -493,12 +493,6 @@ impl Appender {
 /// log has copied entries that would be above it (I3).
 fn own_ledger(address: LedgerId, chain: &Chain, cx: &Context) -> LedgerId {
     ledger_after(address.with_tenure(cx.tenure), chain.last_stored().ledger)
-}
-
-/// This ledger, in a later tenure if it needs that to follow `last`.
-pub(crate) fn ledger_after(ledger: LedgerId, last: LedgerId) -> LedgerId {
-    let ledger = ledger.with_tenure(ledger.tenure().max(last.tenure()));
-    if ledger > last { ledger } else { ledger.with_tenure(last.tenure().next()) }
 }
 
 /// The sizes and ages at which a ledger is closed under [`crate::ManagedOptions::rolls_early`].

@@ -4,6 +4,7 @@
 //! - I1  a change names the record version it is based on; on a mismatch nothing is written and the current record is returned.
 //! - I2  a primary region must replicate the namespace and be reachable for redirected clients.
 //! - I3  only a super user turns protection on or off, or converts a namespace. Protection begins without the generations of an earlier protection.
+//! - I4  exact copies do not end while a standby has set messages aside that it has yet to copy from the primary.
 //!
 //! **Out of scope**  The allowed transitions and their results (`tenancy::PrimaryRecord`).
 //!
@@ -11,12 +12,13 @@
 
 use crate::HttpResponse;
 use crate::cluster::clusters;
+use crate::geo::switchover::query_all;
 use crate::handler::access::is_operator;
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode_or_default, edit_record, purge, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json};
-use api::admin_command::{AdminCommand, AdminReply};
+use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::primary::Routing;
 use serde::{Deserialize, Serialize};
@@ -31,6 +33,9 @@ const LIMIT_MAX: usize = 10_000;
 const SWITCHOVER_MAX_S: u64 = 10;
 /// How long a switchover waits for a service that is restarting, before it begins.
 const SERVICES_TIME_MAX: Duration = Duration::from_secs(3);
+/// How long the end of a protection waits for a standby that is copying its logs again.
+const REJOIN_TIME_MAX: Duration = Duration::from_secs(10);
+const REJOIN_RETRY_DELAY: Duration = Duration::from_millis(250);
 const SERVICES_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// One item of the list response.
@@ -164,6 +169,12 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         // Standbys have not followed the deletions since, and would now delete what they hold.
         return purge(keys::generations_prefix(&namespace), move |_| write_change(namespace, wish, by)); // I3
     }
+    if ends_copies(&wish) && context.core.log_copies(&namespace).is_some() && context.core.is_primary_of(&namespace) {
+        let deadline = context.now.mono + REJOIN_TIME_MAX;
+        let name = namespace.clone();
+        return await_rejoins(context, name, deadline, Box::new(move |_, ()| write_change(namespace, wish, by)))
+            .map(Step::without_redirect);
+    }
     let is_served = matches!(context.core.consumer_routing(&namespace), Routing::Local | Routing::Unconfirmed)
         && !directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended);
     let states: Vec<_> = Kind::ALL
@@ -182,6 +193,40 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         Box::new(move |_, ()| write_change(namespace, wish, by)),
     )
     .map(Step::without_redirect)
+}
+
+/// A failover never waits.
+fn ends_copies(change: &ChangeBody) -> bool {
+    match change {
+        ChangeBody::Clear { .. } => true,
+        ChangeBody::Settle { seen, .. } | ChangeBody::Leave { seen, .. } => {
+            seen.protected == Some(false) || seen.publishers == Some(Publishers::Everywhere)
+        }
+        ChangeBody::Take { .. } | ChangeBody::Learn { .. } => false,
+    }
+}
+
+/// I4
+fn await_rejoins(context: &Context<'_>, namespace: NamespaceName, deadline: Mono, then: Then<()>) -> Next {
+    query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
+        let rejoining = replies.into_iter().find_map(|(topic, reply)| match reply {
+            AdminReply::Drain(mut drain) => Some((topic, drain.rejoining.pop()?)),
+            _ => None,
+        });
+        let Some((topic, region)) = rejoining else { return then(context, ()) };
+        if context.now.mono >= deadline {
+            let reason = format!(
+                "namespace {namespace} stays protected: region {region} is still copying {topic}, and would get or send its \
+                 messages twice. Try again when `meridian geo check` passes, or run `meridian geo remove-region` if that region is lost"
+            );
+            return Err(ApiError::new(412, reason));
+        }
+        Ok(Step::Wait {
+            until: Box::new(|_| false),
+            deadline: Some(context.now.mono + REJOIN_RETRY_DELAY),
+            then: Box::new(move |context, ()| await_rejoins(context, namespace, deadline, then)),
+        })
+    })
 }
 
 /// An MQTT or AMQP service responds once its whole state is in entries that are replicated, which a switchover then drains.

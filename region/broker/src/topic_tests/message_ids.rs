@@ -11,7 +11,7 @@ use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{
     CommandAck, CommandGetLastMessageId, CommandRedeliverUnacknowledgedMessages, CommandSeek, CommandSubscribe,
-    MessageIdData,
+    KeyValue, MessageIdData,
 };
 
 /// One consumer object of a stock client. Across connections it discards ids at or below its cumulative acknowledgement.
@@ -36,6 +36,14 @@ impl Client {
             ..CommandSubscribe::default()
         };
         Self::new(100, subscribe)
+    }
+
+    /// An Exclusive consumer that a standby serves too.
+    pub(super) fn served_everywhere() -> Self {
+        let mut client = Self::consumer(SubType::Exclusive, true);
+        let property = KeyValue { key: "meridian.served".to_owned(), value: "everywhere".to_owned() };
+        client.subscribe.metadata = vec![property];
+        client
     }
 
     /// A reader that starts after `start`, and discards ids up to it as the Go client does.

@@ -75,6 +75,10 @@ impl Clients {
         if replication.replicated.redirect_new_consumer(&spec, log, subs, &replication.links, env) {
             return;
         }
+        if log.awaits_conversion_record(spec.start) {
+            let text = format!("this standby is copying topic {} from its primary region: try again", log.name());
+            return reject_consumer(&spec.consumer, ErrorCode::NotReady, &text, env.out);
+        }
         if let Some(offset) = spec.consumer.options.resumes_at
             && let Err((code, text)) = crate::offsets::check_resume(offset, log, env.core)
         {

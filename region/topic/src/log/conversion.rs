@@ -5,12 +5,14 @@
 //!
 //! **Invariants**
 //! - I1  an ID or a committed offset from before the conversion is translated in the same way in every region.
-//! - I2  a consumer's IDs do not fall at the conversion, and are the same in every region afterwards.
+//! - I2  a consumer's IDs do not fall at the conversion. Those of a copied subscription are the same in every region afterwards.
+//! - I3  a standby that is being converted serves no consumer before it has the record.
 //!
 //! **Tests**  `region/broker/src/topic_tests/copies/conversion.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use api::admin_command::StartAt;
 use api::leader_epoch;
 use base::{Position, RegionId, Tenure};
 use base64::Engine;
@@ -116,6 +118,14 @@ impl TopicLog {
         }
     }
 
+    /// In a former copy, an idle group's offset may still be one of a replica from before the conversion. This is its translation then,
+    /// unless the group had read all of that time.
+    pub(crate) fn translate_before_conversion(&self, from: RegionId, offset: u64, start: u64) -> Option<u64> {
+        let conversion = self.rare.conversions.last().filter(|last| self.copy.is_none() && last.region() != from)?;
+        let map = conversion.offsets.as_deref()?;
+        Some(map.translate(from, offset, start)).filter(|unread| *unread < map.layout().end())
+    }
+
     /// Whether this position is one of another region's replica, and has no order with the positions of this log.
     pub(crate) fn is_of_other_replica(&self, position: Position) -> bool {
         let conversion = self.conversion_in(position.ledger.tenure());
@@ -127,6 +137,17 @@ impl TopicLog {
         let stored = self.rare.conversions.iter().flat_map(|conversion| conversion.watermarks.iter().copied());
         let mut watermarks = stored.chain(self.state.origins.iter().map(|last| last.position));
         watermarks.any(|last| last.ledger.region() == origin.ledger.region() && origin <= last)
+    }
+
+    /// I3
+    pub(crate) fn awaits_conversion_record(&self, start: StartAt) -> bool {
+        if !self.lacks_first_update() {
+            return false;
+        }
+        let has_replica = self.is_replica() && self.ledger.chain().entries() > 0;
+        let names_own_entry =
+            matches!(start, StartAt::Position(id) | StartAt::After(id) if self.may_lack_translation(id));
+        has_replica || self.tail_state().has_unsent || names_own_entry
     }
 
     /// Called when the log has opened, and when a standby has got such a record.

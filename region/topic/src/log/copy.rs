@@ -113,7 +113,7 @@ struct TenureStart {
     inherited: Vec<(Tenure, Position)>,
 }
 
-fn put(key: &'static [u8], value: &impl Serialize) -> RecordChange {
+pub(super) fn put(key: &'static [u8], value: &impl Serialize) -> RecordChange {
     // Numbers always serialise.
     RecordChange::Put { key: Bytes::from_static(key), value: serde_json::to_vec(value).unwrap_or_default().into() }
 }
@@ -218,6 +218,12 @@ impl TopicLog {
         self.copy.as_ref()?.primary
     }
 
+    /// Whether this standby has none of the progress that a primary has stored since the copies began.
+    pub(super) fn lacks_first_update(&self) -> bool {
+        let Some(role) = self.copy_role().filter(|role| !role.is_primary) else { return false };
+        self.decode_record::<TenureStart>(TENURE_KEY).is_none_or(|start| start.tenure < role.first_tenure)
+    }
+
     /// In a standby, also a former one: no entry up to here belongs to a transaction whose outcome the log lacks.
     pub(super) fn decided_in_copy(&self) -> Position {
         let view = self.decode_record::<PrimaryView>(PRIMARY_KEY);
@@ -303,11 +309,17 @@ impl TopicLog {
             let skipped = before.as_ref().map_or(copies.closed_gaps, |start| start.gaps);
             let gap = end..end + copies.gaps.saturating_sub(skipped); // I3
             end = gap.end;
+            // A log that has stored nothing since an earlier protection is no replica, but its consumers have had claimed IDs.
+            let is_converted =
+                self.is_replica() || before.as_ref().is_some_and(|start| start.tenure < copies.first_tenure);
             let start = self.next_tenure(role, before, copies);
             let mut changes = vec![put(TENURE_KEY, &start), origin_offset::store_end(end)];
             changes.extend(subscription::log_start::add_gap(&self.ledger, gap));
-            if self.is_replica() {
+            if is_converted {
                 changes.extend(self.conversion_record(env));
+            }
+            if self.is_replica() && self.ledger.chain().last_stored() > Position::EARLIEST {
+                changes.push(self.with_rejoining(&self.settings.remote_regions, end));
             }
             if self.write_owner_records(Requester::Log, env.now, changes).is_err() {
                 return false;
@@ -426,7 +438,7 @@ impl TopicLog {
         stored.into_iter().chain(in_chain).chain([chain.dropped_up_to(), chain.last_stored()])
     }
 
-    fn decode_record<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {
+    pub(super) fn decode_record<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {
         serde_json::from_slice(self.ledger.cursors().owner_record(key)?).ok()
     }
 }

@@ -53,9 +53,10 @@ impl TopicLog {
     }
 
     /// A standby that is being converted gets the indexes of its former replica only with the primary's first update.
-    fn may_lack_translation(&self, id: Position) -> bool {
+    pub(super) fn may_lack_translation(&self, id: Position) -> bool {
+        let (_, id) = decode_id(id);
         let is_own = IdRange::of(id).is_some_and(|range| range.region == self.state.origin_index.own());
-        is_own && self.is_copy_standby() && self.primary_view().is_none() && !self.ledger.chain().contains(id)
+        is_own && self.lacks_first_update() && !self.ledger.chain().contains(id)
     }
 
     fn is_foreign(&self, id: Position) -> bool {

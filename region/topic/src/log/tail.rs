@@ -164,7 +164,11 @@ impl TopicLog {
     pub(crate) fn unfinished_cut(&self) -> Option<Position> {
         let cut = self.tail_state().cut.filter(|_| self.is_copy_standby())?;
         let end = self.chain().last_stored().max(self.chain().dropped_up_to());
-        let is_left = |last: Position| last > cut.last && last.ledger.tenure() < cut.tenure;
+        // A replica that is being converted has this region's entries of the same tenure.
+        let own = self.state.origin_index.own();
+        let is_earlier =
+            |ledger: LedgerId| ledger.tenure() < cut.tenure || (ledger.tenure(), ledger.region()) == (cut.tenure, own);
+        let is_left = |last: Position| last > cut.last && is_earlier(last.ledger);
         // A compaction may have ended after the cut was decided.
         if self.compacted.horizon().is_some_and(is_left) && end > Position::EARLIEST {
             return Some(Position::EARLIEST);

@@ -136,6 +136,9 @@ impl Publisher {
         let is_done = running.advance(path, env)?;
         let Some(ended) = self.0.take_if(|_| is_done) else { return Ok(None) };
         path.log.watch_adds(false);
+        if let Sender::Region(region, _) = &ended.sender {
+            path.log.note_rejoining(region, env.now);
+        }
         let response =
             Response { number: ended.request.number, holds: ended.holds, end: path.log.chain().last_stored() };
         Ok(Some((ended.sender, response)))
@@ -308,8 +311,10 @@ fn place_of(entry: &TailEntry, log: &TopicLog) -> Position {
 /// Whether the log has the entry at its original position, as part of a message that consumers get, or has it from a replica.
 fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
     let position = entry.origin.position;
-    if entry.is_in_txn {
-        return log.chain().contains(position) && !log.is_aborted(position);
+    // A primary has lacked a judged entry, so the ends of this log say nothing about it.
+    if entry.is_in_txn || entry.is_judged {
+        let is_complete = entry.is_in_txn || log.chain().contains(entry.message_end);
+        return is_complete && log.chain().contains(position) && !log.is_aborted(position);
     }
     let has_end = |end: Position| has_same_writer(end, entry.message_end) && entry.message_end <= end;
     // A link between replicas has left out the entries that were kept from its region.

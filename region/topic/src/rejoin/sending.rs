@@ -21,7 +21,7 @@ use api::late::{HoldReason, LateOp, LateStatus};
 use base::{EntryData, LedgerId, Mono, Position, SubscriptionName};
 use context::BrokerContext;
 use managed::{AttachmentRequest, AttachmentResponse, Cursor, CursorId, SetName};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 /// The primary may read its log once for each request, so a usual tail is one.
@@ -65,6 +65,8 @@ pub(super) struct Sending {
     /// The messages that the new set lacks.
     removed: u64,
     published_up_to: Position,
+    /// For each of the primary's own ledgers, the first and the last entry of the set that this region had not yet copied.
+    expected: BTreeMap<LedgerId, (Position, Position)>,
 }
 
 impl Sending {
@@ -82,6 +84,7 @@ impl Sending {
             state: TailState { failover: log.tail_state().failover, ..TailState::default() },
             removed: 0,
             published_up_to: Position::EARLIEST,
+            expected: BTreeMap::new(),
         }
     }
 
@@ -141,13 +144,24 @@ impl Sending {
                 (Some((_, LateOp::Drop(reason))), _) if is_selected(reason) => self.removed += entry.messages(),
                 (Some((_, LateOp::Publish(reason))), _) if is_selected(reason) => self.unchecked.push(entry),
                 (_, Some(reason)) if entry.is_judged => self.keep(entry, reason),
-                _ if is_of_primary(entry.origin.position, log) => {
-                    self.published_up_to = self.published_up_to.max(entry.origin.position);
-                }
+                _ if is_of_primary(entry.origin.position, log) => self.take_of_primary(entry, log),
                 _ => self.unchecked.push(entry),
             }
         }
         Stage::Idle
+    }
+
+    /// The primary has its own entries, unless it has lost them, or was rebuilt before the conversion.
+    fn take_of_primary(&mut self, entry: TailEntry, log: &TopicLog) {
+        let position = entry.origin.position;
+        if !has_copied(position, log) {
+            self.published_up_to = self.published_up_to.max(position);
+            let (first, last) = self.expected.entry(position.ledger).or_insert((position, position));
+            *first = position.min(*first);
+            *last = position.max(*last);
+        } else if !has_all(position, position, log) {
+            self.keep(entry, HoldReason::Lost);
+        }
     }
 
     /// Holds the entries that the primary region must not get (`restricted` I1), and adds the others to the next request.
@@ -207,6 +221,13 @@ impl Sending {
                     return Step::Continues;
                 }
                 Stage::AwaitingCopy if !has_copied(self.published_up_to, &path.log) => return Step::Continues, // `rejoin` I3
+                Stage::AwaitingCopy
+                    if !self.expected.values().all(|&(first, last)| has_all(first, last, &path.log)) =>
+                {
+                    // A second pass finds the entries that the copy lacks.
+                    self.writer.discard(&mut path.log, env.now);
+                    *self = Self { last_request: self.last_request, ..Self::new(self.operator, &path.log) };
+                }
                 Stage::AwaitingCopy => match self.writer.finish(&mut path.log, env.now) {
                     Some(ledgers) => {
                         self.stage = Stage::Committing(path.log.commit_tail(env.now, ledgers, &self.state))
@@ -292,5 +313,20 @@ fn subscriptions(log: &TopicLog) -> Vec<TailSubscription> {
 
 /// The primary may have trimmed the entries before this region's copy began.
 fn has_copied(end: Position, log: &TopicLog) -> bool {
-    log.chain().last_stored().max(log.primary_view().map_or(Position::EARLIEST, |view| view.state.dropped)) >= end
+    log.chain().last_stored().max(dropped_in_primary(log)) >= end
+}
+
+fn dropped_in_primary(log: &TopicLog) -> Position {
+    log.primary_view().map_or(Position::EARLIEST, |view| view.state.dropped).max(log.chain().dropped_up_to())
+}
+
+/// Whether the log has each of these entries of one ledger, or the primary has trimmed it.
+fn has_all(first: Position, last: Position, log: &TopicLog) -> bool {
+    let chain = log.chain();
+    let after = first.previous().max(dropped_in_primary(log));
+    if after >= last {
+        return true;
+    }
+    let present = chain.entries_after(after) - chain.entries_after(last);
+    present == last.entry.0.abs_diff(after.entry.0)
 }

@@ -4,10 +4,10 @@
 //! on any link, so `links` has them. A standby's own links carry no entries, but its clients' requests.
 
 pub(crate) mod late_frames;
-mod lead;
+pub(crate) mod lead;
 pub(crate) mod receiving;
 pub(crate) mod restricted;
-mod retention;
+pub(crate) mod retention;
 pub(crate) mod sending;
 mod sized;
 pub(crate) mod standby_state;
@@ -25,7 +25,7 @@ pub(crate) struct CopyState {
     /// Only in the primary.
     pub(crate) standbys: Standbys,
     /// Only in the primary.
-    retention: Retention,
+    pub(crate) retention: Retention,
     /// Only in a standby.
     pub(crate) receiving: Receiving,
 }

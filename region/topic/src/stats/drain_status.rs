@@ -52,6 +52,7 @@ pub(crate) fn drain_status(path: &DataPath, offset_sync: &OffsetSync, env: &Topi
         behind: behind.collect(),
         untold: unsynced_subscriptions(path, env),
         blockers: switchover_blockers(env.now, env.core, path),
+        rejoining: log.rejoining_standbys(),
         missing_in: obstacles::missing_in(path, env),
         not_followed: obstacles::not_followed_from(path, env),
         local_subscriptions: local_subscriptions(path),

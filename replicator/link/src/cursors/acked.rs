@@ -5,7 +5,7 @@
 
 use crate::cursors::FrameError;
 use crate::cursors::varint::{put, put_entry, put_position, take, take_count, take_entry, take_position};
-use base::{IntervalSet, LEDGER_COUNTER_BITS, LedgerId, Position, RegionId};
+use base::{IntervalSet, LedgerId, Position, RegionId};
 use std::collections::BTreeMap;
 
 /// Bitset of a batch: bit *i* is set if message *i* is not acknowledged.
@@ -111,25 +111,19 @@ impl AckedSet {
     /// Removes and returns the entries of `region` up to `last`.
     pub fn take_up_to(&mut self, region: RegionId, last: Position) -> Self {
         let mut taken = Self::default();
-        let first = LedgerId::compose(region, 0);
-        let end = LedgerId::compose(region, (1 << LEDGER_COUNTER_BITS) - 1);
-        let last = if last.ledger > end { Position::new(end, i64::MAX) } else { last };
-        if last.ledger < first {
-            return taken;
-        }
-        while let Some((ledger, set)) = self.whole.range(first..=last.ledger).next().map(|(l, set)| (*l, set.clone())) {
-            self.whole.remove(&ledger);
+        // The ledgers of several regions alternate if they have several tenures.
+        let ledgers = self.whole.range(..=last.ledger).map(|(ledger, _)| *ledger);
+        for ledger in ledgers.filter(|ledger| ledger.region() == region).collect::<Vec<_>>() {
+            let Some(mut set) = self.whole.remove(&ledger) else { continue };
             let up_to = if ledger == last.ledger { last.entry.0 } else { i64::MAX };
             set.iter().for_each(|(start, end)| taken.insert(ledger, start, end.min(up_to)));
-            let mut rest = set;
-            rest.remove_up_to(up_to);
-            if !rest.is_empty() {
-                self.whole.insert(ledger, rest);
-                break; // It was the last ledger.
+            set.remove_up_to(up_to);
+            if !set.is_empty() {
+                self.whole.insert(ledger, set);
             }
         }
-        let from = Position::new(first, -1);
-        while let Some(position) = self.partial.range(from..=last).next().map(|(position, _)| *position) {
+        let batches = self.partial.range(..=last).map(|(position, _)| *position);
+        for position in batches.filter(|position| position.ledger.region() == region).collect::<Vec<_>>() {
             if let Some(unacked) = self.remove_partial(position) {
                 taken.insert_partial(position, unacked);
             }

@@ -16,7 +16,7 @@ use crate::cursors::frame::expect_end;
 use crate::cursors::position_sync::MappedRange;
 use crate::cursors::varint::{put, take, take_count};
 use crate::cursors::{AckedSet, FrameError};
-use base::{LedgerId, Position, RegionId};
+use base::{LedgerId, Position, RegionId, Tenure};
 use std::collections::BTreeMap;
 
 /// Extents of all origins together (about 2.5 MiB); above this the oldest are thinned.
@@ -340,6 +340,10 @@ impl OriginIndex {
         let mut floors = Vec::new();
         if local.ledger.region() == self.own {
             floors.push(local);
+        } else if local.ledger.tenure() > Tenure::default() && local < Position::LATEST {
+            // A former copy has another region's ledgers. This region's entries before them are of earlier tenures.
+            let first_later = LedgerId::compose(self.own, 0).with_tenure(local.ledger.tenure().next());
+            floors.push(Position::new(first_later, -1));
         }
         for extents in self.origins.values() {
             let next = extents.partition_point(|extent| extent.local <= local);

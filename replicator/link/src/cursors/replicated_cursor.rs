@@ -12,7 +12,7 @@ use crate::cursors::ack_sender::{AckSender, CatchUp};
 use crate::cursors::inbox::{AckInbox, floor_of};
 use crate::cursors::view::{CursorView, first_after};
 use crate::cursors::{AckSync, AckSyncReply, AckedSet, EpochState, OriginIndex};
-use base::{Mono, Position, RegionId, earliest};
+use base::{LedgerId, Mono, Position, RegionId, earliest};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -181,9 +181,17 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
 
     /// The range of this region's own entries that is acknowledged without a gap; the start is exclusive (I1).
     pub(crate) fn own_up_to(&self, view: &impl CursorView) -> Option<(Position, Position)> {
-        let up_to = Some(view.last_passed()).filter(|at| at.ledger.region() == self.own && at.entry.0 >= 0)?;
+        let passed = Some(view.last_passed()).filter(|at| at.entry.0 >= 0)?;
+        let up_to = if passed.ledger.region() == self.own { passed } else { self.last_own_before(passed, view)? };
         let after = floor_of(&self.epoch_state.start, self.own);
         (after < up_to || up_to == view.mark_delete()).then_some((after, up_to))
+    }
+
+    /// Only a former copy has ledgers of other regions.
+    fn last_own_before(&self, position: Position, view: &impl CursorView) -> Option<Position> {
+        let earlier = view.ledgers_from(LedgerId(0)).take_while(|(ledger, _)| *ledger < position.ledger);
+        let (ledger, last) = earlier.filter(|(ledger, _)| ledger.region() == self.own).last()?;
+        Some(Position::new(ledger, last))
     }
 
     /// The frames to send now, with their destinations.

@@ -43,6 +43,9 @@ impl LiveEntry {
     }
 }
 
+/// The head of a page of the index, which no block has.
+pub(super) const PAGE: &[u8] = &[0x80];
+
 /// Stored bytes that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the {0} of the compacted log is damaged or was written by a newer version")]
@@ -118,7 +121,7 @@ fn encode(entries: &[LiveEntry]) -> Block {
 /// # Errors
 /// If the block cannot be decoded.
 pub fn with_placeholders(stored: EntryData, is_replaced: impl Fn(&LiveEntry) -> bool) -> Result<EntryData, Damaged> {
-    if stored.head == super::index::PAGE {
+    if stored.head == PAGE {
         return Ok(stored);
     }
     let mut entries = decode(&stored)?;

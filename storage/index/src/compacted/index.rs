@@ -1,15 +1,13 @@
 //! The sparse index: one row of 32 bytes per block, stored in pages after the last block.
 
 use crate::codec::{put_position, take_position};
-use crate::compacted::block::Damaged;
+use crate::compacted::block::{Damaged, PAGE};
 use base::{EntryData, Position};
 use bytes::{Buf, BufMut, Bytes};
 
 const ROW_BYTES: usize = 32;
 /// A page of 512 KiB covers about 1 GiB of entries.
 pub(crate) const PAGE_ROWS: usize = if cfg!(test) { 4 } else { 16 << 10 };
-/// The head of a page; it differs from the codecs of blocks.
-pub(super) const PAGE: &[u8] = &[0x80];
 
 /// What the index knows about one block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

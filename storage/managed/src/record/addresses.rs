@@ -44,6 +44,12 @@ pub(crate) fn position_in(first: Position, entry: EntryId) -> Position {
     Position::new(first.ledger, first.entry.0.saturating_add(entry.0))
 }
 
+/// This ledger, in a later tenure if it needs that to follow `last`.
+pub(crate) fn ledger_after(ledger: LedgerId, last: LedgerId) -> LedgerId {
+    let ledger = ledger.with_tenure(ledger.tenure().max(last.tenure()));
+    if ledger > last { ledger } else { ledger.with_tenure(last.tenure().next()) }
+}
+
 impl ManagedRecord {
     /// The stored ledger that has this position, if the log has it.
     pub fn ledger_at(&self, position: Position) -> Option<&LedgerRecord> {

@@ -8,7 +8,7 @@
 //!
 //! **Out of scope**  Ledger ids, locations and the transaction (crate `admin`).
 
-use crate::record::addresses::{Addresses, position_in};
+use crate::record::addresses::{Addresses, ledger_after, position_in};
 use crate::record::attached::{AttachedChange, AttachedSet, SetName};
 use crate::record::{LedgerRecord, LedgerStart, ManagedRecord, NO_TIME};
 use base::{EntryId, Epoch, LedgerId, Loss, LossKind, NodeId, Position};
@@ -38,7 +38,7 @@ fn is_at_or_before(description: &LedgerDescription, (ledger, closed_ms): SourceL
 /// The position of the first entry of a ledger that is restored as `id`, after the entry `last` (I3).
 fn first_position(id: LedgerId, description: &LedgerDescription, last: Position) -> Position {
     let kept = description.first.filter(|first| id == description.ledger && *first > last);
-    kept.unwrap_or_else(|| Position::new(crate::append::ledger_after(id, last.ledger), 0))
+    kept.unwrap_or_else(|| Position::new(ledger_after(id, last.ledger), 0))
 }
 
 /// What an owner needs to know of the last restored entry, so that it opens the log without the object store.

@@ -8,7 +8,7 @@ use crate::topic_tests::mirror::{run, with_primary};
 use crate::topic_tests::primary::{self, change_primary, namespace};
 use crate::topic_tests::replicated::{EAST, Regions, WEST, region};
 use crate::topic_tests::txn_fixture::{self, Txn};
-use api::admin_command::{AdminReply, TopicOp};
+use api::admin_command::{AdminReply, Force, TopicOp};
 use api::late::LateOp;
 use context::BrokerOptions;
 use managed::SetName;
@@ -106,6 +106,86 @@ fn an_id_of_the_standbys_replica_skips_nothing_in_either_region() {
         assert_eq!(reader.receive(&mut regions), ["e1", "e2", "w1", "w2"], "conversion I1");
         regions.brokers[at].close(reader.conn);
     }
+}
+
+#[test]
+fn a_standby_is_reported_as_rejoining_until_it_has_copied_the_log() {
+    let rejoining = |regions: &mut Regions| {
+        regions.brokers[EAST].replies();
+        let replies = regions.brokers[EAST].topic_op(TopicOp::Drain);
+        let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };
+        drain.rejoining.clone()
+    };
+    let mut regions = multi_writer();
+    regions.drops = |frame| matches!(frame, RegionFrame::Entry { .. });
+    convert(&mut regions, EAST);
+    regions.cut();
+    regions.brokers[EAST].restart();
+    assert_eq!(rejoining(&mut regions), [region(WEST)], "rejoining I1");
+
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 20);
+    assert_eq!(rejoining(&mut regions), []);
+    assert_equal_logs(&regions);
+}
+
+#[test]
+fn a_reader_of_the_standby_waits_until_its_id_can_be_translated() {
+    let mut regions = multi_writer();
+    let stored = *positions(&regions, WEST).last().unwrap();
+    regions.hold_entries = true;
+    convert(&mut regions, EAST);
+    let mut reader = Client::reader(stored);
+    reader.connect(&mut regions, WEST);
+    let lines = regions.brokers[WEST].lines(reader.conn);
+    assert!(lines.iter().any(|line| line.contains("ServiceNotReady")), "conversion I3: {lines:?}");
+
+    regions.release();
+    run(&mut regions, 8);
+    connect_producer(&mut regions, EAST);
+    regions.publish(EAST, &["e3"]);
+    reader.connect(&mut regions, WEST);
+    assert_eq!(reader.receive(&mut regions).last().map(String::as_str), Some("e3"));
+}
+
+#[test]
+fn the_ids_of_a_subscription_that_each_region_has_for_itself_keep_growing() {
+    for at in [EAST, WEST] {
+        let mut regions = multi_writer();
+        if at == EAST {
+            // East's consumers then get IDs above those of West.
+            let mut earlier = Client::served_everywhere();
+            earlier.connect(&mut regions, WEST);
+            regions.brokers[WEST].close(earlier.conn);
+        }
+        let mut client = Client::served_everywhere();
+        client.connect(&mut regions, at);
+        assert_eq!(client.process(&mut regions, 0).len(), 4);
+
+        convert(&mut regions, EAST);
+        connect_producer(&mut regions, EAST);
+        regions.publish(EAST, &["e3"]);
+        client.connect(&mut regions, at);
+        assert_eq!(client.receive(&mut regions).last().map(String::as_str), Some("e3"), "conversion I2 in {at}");
+    }
+}
+
+#[test]
+fn a_message_of_the_primary_that_only_the_standby_has_is_held() {
+    let mut regions = multi_writer();
+    regions.brokers[EAST].close(1);
+    regions.brokers[EAST].topic_op(TopicOp::Delete { force: Force::Yes });
+    run(&mut regions, 8);
+    connect_producer(&mut regions, EAST);
+    regions.publish(EAST, &["e3"]);
+    assert_eq!(read(&mut regions, EAST, 5), ["w1", "w2", "e3"]);
+    convert(&mut regions, EAST);
+    run(&mut regions, 8);
+
+    regions.brokers[WEST].topic_op(TopicOp::Late(LateOp::Publish(None)));
+    run(&mut regions, 2);
+    assert_eq!(read(&mut regions, WEST, 6), ["w1", "w2", "e3", "e1", "e2"]);
 }
 
 #[test]

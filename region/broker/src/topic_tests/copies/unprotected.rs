@@ -2,12 +2,14 @@
 
 use super::conversion::{convert, rewrite};
 use super::transactions::{pipeline, process};
-use super::{connect_producer, positions, read, retaining, switch_over};
+use super::{connect_producer, fail_over, positions, read, retaining, switch_over};
 use crate::topic_tests::message_ids::Client;
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::primary::change_primary;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
-use tenancy::PrimaryTransition;
+use api::admin_command::TopicOp;
+use api::late::LateOp;
+use tenancy::{LogCopies, PrimaryRecord, PrimaryTransition};
 use wire::pulsar::command_subscribe::SubType;
 use wire::region::RegionFrame;
 
@@ -64,6 +66,7 @@ fn a_consumer_moves_between_the_regions_with_growing_ids_and_its_acknowledgement
     assert_eq!(client.process(&mut regions, 2), ["a", "b", "c", "d", "e"]);
     client.connect(&mut regions, WEST);
     assert_eq!(client.process(&mut regions, 1), ["d", "e"]);
+    run(&mut regions, 1);
     client.connect(&mut regions, EAST);
     assert_eq!(client.receive(&mut regions), ["e"]);
 
@@ -78,6 +81,60 @@ fn a_consumer_moves_between_the_regions_with_growing_ids_and_its_acknowledgement
     client.connect(&mut regions, WEST);
     assert_eq!(client.receive(&mut regions), ["g"]);
     assert_eq!(positions(&regions, WEST), positions(&regions, EAST));
+}
+
+#[test]
+fn acknowledgements_of_the_common_entries_reach_the_other_region() {
+    for (from, to) in [(EAST, WEST), (WEST, EAST)] {
+        let mut regions = moved();
+        regions.publish(EAST, &["c"]);
+        remove_primary(&mut regions, EAST);
+        regions.cut();
+        let mut client = Client::consumer(SubType::Exclusive, true);
+        client.connect(&mut regions, from);
+        assert_eq!(client.process(&mut regions, 0), ["a", "b", "c"]);
+        regions.connect();
+        run(&mut regions, 8);
+        assert_eq!(regions.consume(to, 7, SubType::Shared, true), Vec::<String>::new(), "from {from}");
+    }
+}
+
+#[test]
+fn a_second_protection_keeps_the_ids_of_a_topic_that_has_stored_nothing_meanwhile() {
+    let mut regions = moved();
+    regions.publish(EAST, &["c", "d", "e"]);
+    remove_primary(&mut regions, EAST);
+    let mut client = Client::consumer(SubType::Exclusive, true);
+    client.connect(&mut regions, WEST);
+    client.connect(&mut regions, EAST);
+    assert_eq!(client.process(&mut regions, 2), ["a", "b", "c", "d", "e"]);
+
+    convert(&mut regions, EAST);
+    client.connect(&mut regions, EAST);
+    assert_eq!(client.receive(&mut regions), ["d", "e"], "conversion I2");
+}
+
+#[test]
+fn a_held_message_can_be_published_after_a_second_protection() {
+    let mut regions = retaining();
+    rewrite(&mut regions, EAST, |record| {
+        let copies = record.copies.map(|copies| LogCopies { holds_late_messages: true, ..copies });
+        PrimaryRecord { copies, ..record }
+    });
+    regions.publish(EAST, &["a"]);
+    regions.hold_entries = true;
+    regions.publish(EAST, &["held"]);
+    fail_over(&mut regions);
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 20);
+
+    remove_primary(&mut regions, WEST);
+    regions.publish(EAST, &["b"]);
+    convert(&mut regions, WEST);
+    regions.brokers[EAST].topic_op(TopicOp::Late(LateOp::Publish(None)));
+    run(&mut regions, 2);
+    assert_eq!(read(&mut regions, WEST, 5), ["a", "b", "held"]);
 }
 
 #[test]

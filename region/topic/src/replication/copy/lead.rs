@@ -19,12 +19,12 @@ use tenancy::{AutoFailover, ELECTION_GAP, FAILOVER_GAP};
 const BAR_DELAY: Duration = Duration::from_secs(1);
 
 /// Only a bar that a majority has stored rules an election out.
-pub(super) fn may_be_elected(region: &RegionName, log: &TopicLog, core: &BrokerContext) -> bool {
+pub(crate) fn may_be_elected(region: &RegionName, log: &TopicLog, core: &BrokerContext) -> bool {
     let namespace = log.name().namespace();
     core.own_failover(namespace).is_some_and(AutoFailover::needs_lease) && !core.is_barred(namespace, region)
 }
 
-pub(super) fn request_bar(region: &RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
+pub(crate) fn request_bar(region: &RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
     let topic = log.name().clone();
     env.out.notify(TopicEvent::StandbyOverdue { topic, region: region.clone(), blocks_receipts: true });
 }
@@ -39,7 +39,7 @@ impl OutLink {
     }
 
     /// Whether the standby must be given up, because a manual failover to it could reuse offsets.
-    pub(super) fn exceeds_failover_gap(&self, log: &TopicLog) -> bool {
+    pub(crate) fn exceeds_failover_gap(&self, log: &TopicLog) -> bool {
         !self.is_suspended && !self.standby.is_given_up && self.lead(log.state().next_index, log) >= FAILOVER_GAP
     }
 }

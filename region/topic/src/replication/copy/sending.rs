@@ -32,11 +32,11 @@ const UPDATE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of the log when an update was taken.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Taken {
+pub(crate) struct Taken {
     at: Mono,
     /// All copied cursors had passed this position.
-    pub(super) acknowledged: Position,
-    pub(super) end_offset: u64,
+    pub(crate) acknowledged: Position,
+    pub(crate) end_offset: u64,
 }
 
 /// An update that waits for its barrier (I1).
@@ -148,7 +148,7 @@ impl Standbys {
     }
 
     /// The last update that a standby has stored in this attempt of its link.
-    pub(super) fn last_confirmed(&self, link: u64) -> Option<Taken> {
+    pub(crate) fn last_confirmed(&self, link: u64) -> Option<Taken> {
         self.all.iter().find(|standby| standby.link == link)?.confirmed
     }
 

@@ -10,9 +10,9 @@ const GIVEN_UP: &str = "link.given_up";
 #[derive(Debug)]
 pub(crate) struct StandbyState {
     /// The standby's copies of all cursors have passed this position. The stored value may be older.
-    pub(super) acknowledged: Position,
+    pub(crate) acknowledged: Position,
     /// The log's end in the last update that it has confirmed.
-    pub(super) end_offset: u64,
+    pub(crate) end_offset: u64,
     pub(crate) is_given_up: bool,
     /// Its link stays closed until the log is trimmed up to this position, or until this time.
     pub(crate) trimming: Option<(Position, Mono)>,

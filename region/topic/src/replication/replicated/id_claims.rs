@@ -111,7 +111,10 @@ impl ReplicatedSubs {
         let record = env.core.directory.primary(log.name().namespace()).filter(|_| log.copy_role().is_none());
         let claim = log.id_claim().taken_by(region, record.map_or(0, |record| record.term));
         self.store_id_claim(claim, log, env);
-        let generation = claim.range.generation;
+        // Such a subscription has had this region's own IDs, which may be above the range of the region whose log has been copied.
+        let is_of_former_replica =
+            region != env.core.options.region && subs.by_id.get(&id).is_some_and(|sub| !sub.is_replicated());
+        let generation = claim.range.generation + u32::from(is_of_former_replica);
         let is_stored = self.state.id_claims.unstored.is_none();
         if subs.by_id.get(&id).is_none_or(|sub| sub.ids.generation == generation) {
             return;
@@ -237,6 +240,8 @@ fn id_space(log: &TopicLog) -> Option<(RegionId, Option<Tenure>)> {
 /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
 fn follows_claim(sub: &Subscription, kind: SubType, log: &TopicLog) -> bool {
     let is_marked = |cursor: &Cursor| cursor.properties().contains_key(FOLLOWS_CLAIM);
-    sub.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
-        || sub.durability() == Durability::Durable && log.ledger().cursor(sub.cursor()).is_some_and(is_marked)
+    let is_durable = sub.durability() == Durability::Durable;
+    let has_moved = sub.is_replicated() || is_durable && log.last_conversion().is_some();
+    has_moved && matches!(kind, SubType::Exclusive | SubType::Failover)
+        || is_durable && log.ledger().cursor(sub.cursor()).is_some_and(is_marked)
 }
