@@ -53,7 +53,8 @@ def await_copy(primary: Site) -> None:
 def register(network: Network, emptied: Site, peer: Site, witness: Witness) -> None:
     """All that the operator does."""
     network.divert(emptied, peer, "PUT")
-    emptied.must("geo", "add-witness", "--url", witness.url)
+    # That is refused until the region has the newest primary records.
+    until("the witness is added", lambda: emptied.cli("geo", "add-witness", "--url", witness.url)[0] == 0, REBUILD_S)
 
 
 def await_rebuild(rebuilt: Site, primary: Site) -> None:
