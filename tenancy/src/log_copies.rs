@@ -5,10 +5,11 @@
 //! - I2  a failover raises the sum of the gaps by one gap for each term that it passes, since each may have had a failover.
 //! - I3  the copies begin in the tenure that the regions have shared until then, and end with a new one that they share again. The
 //!   tenure after a shared one is left out, because the message IDs of ADR 0023 use its number.
+//! - I4  operators' failovers to different regions reach different sums, also if they do not know of each other.
 //!
-//! **Tests**  `tests/primary.rs` checks I1, I2 and I3.
+//! **Tests**  `tests/primary.rs` checks I1 to I4.
 
-use base::{RegionName, Tenure};
+use base::{RegionId, RegionName, Tenure};
 use serde::{Deserialize, Serialize};
 
 /// The tenures of one term. Its failover takes the first, and each switchover the next.
@@ -16,8 +17,10 @@ const TENURES_PER_TERM: u64 = 16;
 
 /// The offsets that an election skips.
 pub const ELECTION_GAP: u64 = 1 << 24;
-/// The offsets that an operator's failover skips. The former primary may still be serving.
+/// An operator's failover skips a multiple of these offsets. The former primary may still be serving.
 pub const FAILOVER_GAP: u64 = 1 << 32;
+/// Such a failover continues in the next round of this many multiples, at the one that has its region's number (I4).
+const GAPS_PER_ROUND: u64 = 256;
 
 /// Says that the standbys' logs are exact copies of the primary's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -36,6 +39,8 @@ pub struct LogCopies {
     pub failover: Tenure,
     /// The same for the last one whose new primary may have lacked something that a client had seen.
     pub lossy_failover: Tenure,
+    /// When the last failover was decided, in Unix milliseconds.
+    pub failover_ms: u64,
     /// No late message is published before an operator asks for it.
     pub holds_late_messages: bool,
     /// Until this Unix time in milliseconds, the first primary's coordinators may have transactional ids from before the copies.
@@ -62,18 +67,25 @@ impl LogCopies {
         self.failover > tenure && self.lossy_failover <= tenure
     }
 
+    /// The offsets that an operator's failover to this region skips (I4).
+    pub fn failover_gap(self, region: RegionId) -> u64 {
+        let used = self.gaps / FAILOVER_GAP;
+        let round_start = used.next_multiple_of(GAPS_PER_ROUND);
+        (round_start + u64::from(region.0).max(1) - used).saturating_mul(FAILOVER_GAP)
+    }
+
     /// After a failover from a record of term `before` to `term`.
     #[must_use]
-    pub(crate) fn after_failover(self, before: u64, term: u64, gap: u64) -> Self {
+    pub(crate) fn after_failover(self, (before, term): (u64, u64), gap: u64, now_ms: u64) -> Self {
         let gaps = self.gaps.saturating_add(term.saturating_sub(before).saturating_mul(gap)); // I2
         let tenure = self.first_tenure_of(term).max(self.next_tenure());
-        Self { tenure, gaps, failover: tenure, lossy_failover: tenure, ..self }
+        Self { tenure, gaps, failover: tenure, lossy_failover: tenure, failover_ms: now_ms, ..self }
     }
 
     /// Like [`Self::after_failover`], for an election. Only a majority knows that its standby has not been barred.
     #[must_use]
-    pub(crate) fn after_election(self, before: u64, term: u64, is_lossless: bool) -> Self {
-        let next = self.after_failover(before, term, ELECTION_GAP);
+    pub(crate) fn after_election(self, terms: (u64, u64), is_lossless: bool, now_ms: u64) -> Self {
+        let next = self.after_failover(terms, ELECTION_GAP, now_ms);
         if is_lossless { Self { lossy_failover: self.lossy_failover, ..next } } else { next }
     }
 

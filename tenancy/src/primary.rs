@@ -16,7 +16,7 @@
 //!
 //! **Tests**  `tests/primary.rs`.
 
-use crate::{AutoFailover, AutoFailoverError, ElectionResult, FAILOVER_GAP, FailoverSettings, FormerCopies, LogCopies};
+use crate::{AutoFailover, AutoFailoverError, ElectionResult, FailoverSettings, FormerCopies, LogCopies};
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 
@@ -216,7 +216,9 @@ impl PrimaryRecord {
             _ => Box::new(auto.clone()),
         });
         let copies = self.copies.map(|copies| match home == self.home {
-            _ if term > self.term => copies.after_failover(self.term, term, FAILOVER_GAP),
+            _ if term > self.term => {
+                copies.after_failover((self.term, term), copies.failover_gap(writer_number), now_ms)
+            }
             true => copies,
             false => copies.after_switchover(),
         });
@@ -321,7 +323,7 @@ impl PrimaryRecord {
             false => auto.clone(),
         });
         let is_lossless = self.auto_failover.as_ref().is_some_and(|auto| auto.settings.is_lossless());
-        let after_move = |copies: LogCopies| copies.after_election(self.term, term, is_lossless);
+        let after_move = |copies: LogCopies| copies.after_election((self.term, term), is_lossless, election.at_ms);
         Self {
             term,
             copies: if is_move { self.copies.map(after_move) } else { self.copies },

@@ -186,7 +186,8 @@ fn log_copies_i1_and_i2_a_failover_passes_every_move_that_its_region_has_missed(
         let before = record.copies.unwrap();
         let after = next.copies.unwrap();
         assert!(after.tenure > before.tenure && next.is_newer_than(&record, number));
-        assert_eq!(after.gaps - before.gaps, if moves == 20 { tenancy::FAILOVER_GAP } else { 0 });
+        assert_eq!(after.gaps - before.gaps >= tenancy::FAILOVER_GAP, moves == 20);
+        assert!(moves == 20 || after.gaps == before.gaps);
         record = next;
 
         // North knows only the first record, and is elected for the next term.
@@ -220,4 +221,16 @@ fn log_copies_i3_tenures_keep_growing_when_the_protection_ends_and_begins_again(
     let unprotected = moved.clone().with_protection(false).unwrap();
     assert_eq!([&first, &cleared, &second, &moved, &unprotected].map(tenure), [0, 32, 32, 34, 35]);
     assert!(second.former_copies.is_none() && unprotected.copies.is_none());
+}
+
+#[test]
+fn manual_failovers_that_do_not_know_of_each_other_use_different_offsets() {
+    let after = |copies: tenancy::LogCopies, number| tenancy::LogCopies {
+        gaps: copies.gaps + copies.failover_gap(base::RegionId(number)),
+        ..copies
+    };
+    let first = tenancy::LogCopies { gaps: tenancy::ELECTION_GAP, ..tenancy::LogCopies::new(0) };
+    let second = after(first, 2);
+    let all = [first, after(first, 1), second, after(first, 3), after(second, 1), after(second, 3)];
+    assert!(all.windows(2).all(|pair| pair[0].gaps + tenancy::FAILOVER_GAP <= pair[1].gaps), "log_copies I4");
 }

@@ -396,6 +396,9 @@ pub struct OriginWatermark {
     pub up_to: Position,
     /// When it was stored here, Unix milliseconds, if that is known.
     pub stored_ms: Option<u64>,
+    /// This standby has cut its log, and has not yet copied it again from that region.
+    #[serde(default)]
+    pub is_rejoining: bool,
 }
 
 /// One entry as an operator sees it.

@@ -226,10 +226,8 @@ pub fn stored_bytes(key: &str, value: &[u8]) -> u64 {
 }
 
 impl StoredSchema {
-    /// Whether this version marks the earlier ones as deleted. A plain-bytes schema, which only operators register, has the same
-    /// type but a name.
     pub fn is_deletion(&self) -> bool {
-        self.schema.r#type() == schema::Type::None && self.schema.name.is_empty()
+        is_deletion(&self.schema)
     }
 
     pub fn is_erasure(&self) -> bool {
@@ -240,6 +238,12 @@ impl StoredSchema {
     pub fn erases(&self, version: u64, registered_ms: u64) -> bool {
         self.is_erasure() && version < self.version && registered_ms <= self.registered_ms
     }
+}
+
+/// Whether this version marks the earlier ones as deleted. A plain-bytes schema, which only operators register, has the same type but
+/// a name.
+pub fn is_deletion(schema: &Schema) -> bool {
+    schema.r#type() == schema::Type::None && schema.name.is_empty()
 }
 
 /// A version that deletes those before it.
@@ -266,7 +270,8 @@ pub fn encode(schema: &Schema, registered_ms: u64) -> Bytes {
     out.freeze()
 }
 
-fn decode(mut value: &[u8]) -> Option<(Schema, u64)> {
+/// The inverse of [`encode`].
+pub fn decode(mut value: &[u8]) -> Option<(Schema, u64)> {
     if value.len() < 9 || value.get_u8() != FORMAT {
         return None;
     }

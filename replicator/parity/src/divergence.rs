@@ -13,6 +13,8 @@ use std::fmt;
 pub enum Divergence<'a> {
     /// The name is a partitioned topic in one region and a non-partitioned topic in the other.
     Partitioning { partitioned: &'a RegionName, plain: &'a RegionName },
+    /// The same in a namespace with exact copies, where the standby must give its topic up.
+    StandbyPartitioning { primary: &'a RegionName, standby: &'a RegionName },
     /// One region has both a partitioned and a non-partitioned topic of this name.
     BothKinds { region: &'a RegionName },
     /// Only one region has terminated the topic.
@@ -37,6 +39,11 @@ impl Divergence<'_> {
             Self::Partitioning { plain, .. } => format!(
                 "in region {plain}, stop the topic's clients, read its messages (or save them with `meridian backup`), and run \
                  `meridian admin topics delete {topic} --force`; the partitions and their messages then arrive there"
+            ),
+            Self::StandbyPartitioning { standby, .. } => format!(
+                "in region {standby}, read the messages that only it has with `meridian admin topics examine-messages`. Then \
+                 delete its topic there with `meridian admin topics delete {topic} --force --rebuild`, or with \
+                 `delete-partitioned-topic` if it is partitioned; the primary's topic then arrives"
             ),
             Self::BothKinds { region } => format!(
                 "read the non-partitioned topic in the region that created it, then run `meridian admin topics delete {topic} \
@@ -79,6 +86,9 @@ impl fmt::Display for Divergence<'_> {
         match self {
             Self::Partitioning { partitioned, plain } => {
                 write!(f, "it is partitioned in region {partitioned} and non-partitioned in region {plain}")
+            }
+            Self::StandbyPartitioning { primary, standby } => {
+                write!(f, "it is partitioned in only one of the primary region {primary} and its standby {standby}")
             }
             Self::BothKinds { region } => {
                 write!(f, "region {region} has both a partitioned and a non-partitioned topic of this name")

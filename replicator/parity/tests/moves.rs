@@ -410,7 +410,18 @@ fn the_second_of_two_operators_is_told_who_was_first_and_when() {
 
 fn received(entry: i64) -> BTreeMap<RegionName, ReceivedStatus> {
     let topic = ReceivedTopic { topic: "t".to_owned(), up_to: Some(format!("7:{entry}")), stored_ms: Some(900) };
-    [(name("east"), ReceivedStatus { connected: false, last_heard_ms: Some(999), topics: vec![topic] })].into()
+    let status = ReceivedStatus { last_heard_ms: Some(999), topics: vec![topic], ..ReceivedStatus::default() };
+    [(name("east"), status)].into()
+}
+
+#[test]
+fn a_failover_to_a_standby_that_is_copying_its_logs_again_needs_consent() {
+    let mut world = World::new(Some("east"));
+    world.region("east").is_dead = true;
+    let status = ReceivedStatus { rejoining: vec!["t".to_owned()], ..ReceivedStatus::default() };
+    world.region("west").received = [(name("east"), status)].into();
+    let blocker = rejected(world.run("ann", plan(MoveKind::Failover, "west")));
+    assert!(blocker.is_loss() && blocker.to_string().contains("still copying 1 topic from region east"), "{blocker}");
 }
 
 #[test]

@@ -143,7 +143,7 @@ def failover():
     NODES.remove(east)
     regions.geo("failover", "west")
     check_state(west, shards)
-    check_trimmed(west, gap=1 << 32)
+    check_trimmed(west, gap=2 << 32)  # West is region 2.
 
 
 if __name__ == "__main__":

@@ -122,6 +122,7 @@ pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
                 let up_to = one.up_to.to_string();
                 let Some(heard) = all.get_mut(&one.from) else { continue };
                 heard.last_heard_ms = heard.last_heard_ms.max(one.stored_ms);
+                heard.rejoining.extend(one.is_rejoining.then(|| topic.clone()));
                 heard.topics.push(ReceivedTopic { topic, up_to: Some(up_to), stored_ms: one.stored_ms });
             }
         }

@@ -97,9 +97,9 @@ fn partitioning_conflict<'a>(
     let own = &core.options.region_name;
     let name = topic.partitioned();
     match (topic.partition(), directory.partitions(&name)) {
-        (None, Some(_)) => Some(Divergence::Partitioning { partitioned: own, plain: from }),
+        (None, Some(_)) => Some(policy_sync::partitioning_conflict_between(own, from, topic, core)),
         (Some(_), None) if directory.has_topic(&name) && !directory.has_topic(topic) => {
-            Some(Divergence::Partitioning { partitioned: from, plain: own })
+            Some(policy_sync::partitioning_conflict_between(from, own, topic, core))
         }
         _ => None,
     }

@@ -24,6 +24,7 @@
 mod acl_tombstones;
 mod export;
 mod kafka_configs;
+mod lost_deletions;
 mod merge;
 pub(crate) mod paged;
 mod protected;
@@ -41,6 +42,7 @@ use export::{keys_of, send_record, send_under};
 pub(crate) use export::{
     notify_removed_regions, send_generation, send_primary, send_records_of, send_records_of_writer, send_topic,
 };
+pub(crate) use merge::partitioning_conflict_between;
 use merge::{Arrival, is_deleted, is_lost_record, is_of_later_primary, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use paged::RecordSet;
@@ -300,7 +302,10 @@ impl PolicySync {
             }
             // I8
             Key::Generation(topic) => {
-                !core.directory.is_protected(topic.namespace()) || is_of_later_primary(topic, value, core)
+                let namespace = topic.namespace();
+                // A primary that has lost its data follows the generations of its successor.
+                let awaits_successor = core.emptied.contains(namespace) && core.is_primary_of(namespace);
+                !core.directory.is_protected(namespace) || awaits_successor || is_of_later_primary(topic, value, core)
             }
             _ => false,
         };
@@ -325,6 +330,8 @@ impl PolicySync {
             Key::Primary(namespace) if is_lost_record(namespace, value, core) => {
                 writes.push(context::emptied::mark(namespace));
             }
+            // It replaces a deletion (`lost_deletions` I2).
+            Key::Schema(..) if lost_deletions::is_undone_value(value) => compare.clear(),
             Key::Acl(namespace, _) => compare.push(Compare::Exists { key: keys::namespace_key(namespace) }),
             Key::User(user) => compare.push(Compare::Exists { key: keys::tenant_key(user.tenant()) }),
             Key::Generation(topic) => {

@@ -16,15 +16,19 @@ use crate::fixture::TOPIC;
 use crate::fixture::clients::named;
 use api::admin_command::{AdminReply, Force, TopicOp};
 use base::{Position, SubscriptionName, Tenure, TopicName};
+use context::schema;
+use meta_api::Write;
 use tenancy::{
     AutoFailover, FAILOVER_GAP, FailoverSettings, LogCopies, Policies, PrimaryRecord, PrimaryTransition, Retention,
     keys,
 };
 use topic::log::TopicLog;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandAddPartitionToTxn, CommandProducer, CommandSubscribe, MessageMetadata};
+use wire::pulsar::{CommandAddPartitionToTxn, CommandProducer, CommandSubscribe, MessageMetadata, Schema};
 use wire::region::RegionFrame;
 
+/// What the first failover to West skips, which is region 2.
+const WEST_GAP: u64 = 2 * FAILOVER_GAP;
 const OUTPUT: &str = "persistent://acme/orders/output";
 
 /// East is the primary, with a producer on connection 1.
@@ -145,6 +149,39 @@ fn both_regions_have_the_same_positions_and_offsets_through_restarts_and_switcho
 }
 
 #[test]
+fn a_failover_undoes_the_deletions_of_schemas_that_were_not_replicated() {
+    let topic = TopicName::parse(TOPIC).unwrap();
+    let registry = TopicName::parse(&format!("persistent://acme/orders/{}", TopicName::SCHEMA_REGISTRY)).unwrap();
+    let put = |regions: &mut Regions, topic: &TopicName, version, data: &str| {
+        let schema = Schema { name: "t".to_owned(), schema_data: data.as_bytes().to_vec().into(), ..Schema::default() };
+        let value = schema::encode(&schema, regions.brokers[EAST].now.wall_ms);
+        regions.brokers[EAST].write(Write::Put { key: keys::schema_version_key(topic, version), value });
+    };
+    let mut regions = retaining();
+    put(&mut regions, &topic, 1, "first");
+    run(&mut regions, 1);
+    regions.cut();
+    let value = regions.brokers[EAST].broker.core().schemas.erasure(&topic, regions.brokers[EAST].now.wall_ms);
+    regions.brokers[EAST].write(Write::Put { key: keys::schema_version_key(&topic, 1001), value });
+    put(&mut regions, &registry, 1, "{\"delete\":{\"subject\":\"s\",\"ids\":[7],\"permanent\":true}}\n");
+
+    fail_over(&mut regions);
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 40);
+    for broker in &regions.brokers {
+        let schemas = &broker.broker.core().schemas;
+        let in_force = [schemas.get(&topic, 1), schemas.latest(&topic)];
+        assert!(
+            in_force.iter().all(|one| one.is_some_and(|one| one.schema.schema_data == b"first"[..])),
+            "{in_force:?}"
+        );
+        let record = &schemas.get(&registry, 1).unwrap().schema.schema_data;
+        assert!(String::from_utf8_lossy(record).contains("\"ids\":[]"), "lost_deletions I1");
+    }
+}
+
+#[test]
 fn a_consumer_continues_in_the_new_primary_and_acknowledges_with_the_old_ids() {
     let mut regions = retaining();
     regions.publish(EAST, &["a", "b", "c", "d"]);
@@ -177,7 +214,7 @@ fn a_failover_reuses_no_id_and_no_offset_of_the_lost_entries() {
 
     let own = *positions(&regions, WEST).last().unwrap();
     assert!(own > log(&regions, EAST).chain().last_confirmed() && own.ledger.tenure() == Tenure(48));
-    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + FAILOVER_GAP, "log::copy I3");
+    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + WEST_GAP, "log::copy I3");
     assert_eq!(read(&mut regions, WEST, 5), ["a", "b"]);
 
     regions.brokers[WEST].replies();
@@ -217,7 +254,7 @@ fn a_former_primary_that_is_a_prefix_follows_again() {
 
     switch_over(&mut regions, WEST);
     regions.publish(EAST, &["c"]);
-    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 2 + FAILOVER_GAP, "a switchover leaves no gap");
+    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 2 + WEST_GAP, "a switchover leaves no gap");
 }
 
 #[test]
@@ -410,7 +447,7 @@ fn a_primary_whose_standby_is_removed_still_skips_the_gap_of_its_failover() {
     });
     connect_producer(&mut regions, WEST);
     regions.publish(WEST, &["b"]);
-    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + FAILOVER_GAP);
+    assert_eq!(first_offset_of_last_ledger(&regions, WEST), 1 + WEST_GAP);
     assert_eq!(positions(&regions, WEST)[1].ledger.tenure(), Tenure(48));
 }
 

@@ -12,7 +12,7 @@ use crate::stats::lags::lags;
 use crate::stats::obstacles;
 use api::admin_command::{OriginWatermark, TopicDrain};
 use api::client::Durability;
-use base::RegionName;
+use base::{Position, RegionName};
 use link::LinkPhase;
 use parity::LocalSubscription;
 use tenancy::service::queue_names::is_temporary_subscription;
@@ -109,7 +109,19 @@ pub(crate) fn origin_watermarks(log: &TopicLog, env: &TopicEnv<'_>) -> Vec<Origi
         let from = env.core.region_names.get(&origin.region)?.clone();
         let copied_ms = log.state().last.filter(|_| log.is_copy_standby()).map(|last| last.broker_ms);
         let stored_ms = copied_ms.or_else(|| log.state().received_ms.get(&origin.region).copied());
-        Some(OriginWatermark { from, up_to: origin.position, stored_ms })
+        Some(OriginWatermark { from, up_to: origin.position, stored_ms, is_rejoining: false })
     });
-    origins.collect()
+    let mut all: Vec<_> = origins.collect();
+
+    let primary = env.core.directory.protected_primary(log.name().namespace());
+    if let Some(primary) = primary.filter(|_| log.is_copy_standby() && log.tail_state().has_unsent) {
+        match all.iter_mut().find(|one| one.from == *primary) {
+            Some(one) => one.is_rejoining = true,
+            None => {
+                let up_to = Position::EARLIEST;
+                all.push(OriginWatermark { from: primary.clone(), up_to, stored_ms: None, is_rejoining: true });
+            }
+        }
+    }
+    all
 }

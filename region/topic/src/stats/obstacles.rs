@@ -27,7 +27,20 @@ pub(super) fn missing_in(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName
 pub(super) fn not_followed_from(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
     let kept =
         [undeleted(env.now, env.core, path), not_followed(path, env), kept_records(path, env), kept_values(path, env)];
-    [kept.concat(), given_up(path, env), unknown_replicas(path, env)].concat()
+    [kept.concat(), given_up(path, env), unknown_replicas(path, env), held_late_messages(path, env)].concat()
+}
+
+/// Reported for every other region, which all lack them.
+fn held_late_messages(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let log = &path.log;
+    let held: u64 = log.tail_state().held.values().map(|held| held.messages).sum();
+    let describe = |from: &RegionName| {
+        let messages = parity::pluralize(held, "late message");
+        let what = format!("{}: only region {} has {messages}", log.name(), env.core.options.region_name);
+        let remedy = "publish or drop them with `meridian geo late`".to_owned();
+        (from.clone(), Obstacle::new(StateKind::Messages, Severity::Notice, what, remedy))
+    };
+    log.settings().remote_regions.iter().filter(|_| held > 0).map(describe).collect()
 }
 
 /// The connected regions to which the topic's link makes no progress.

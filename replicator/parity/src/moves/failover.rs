@@ -1,12 +1,28 @@
 //! Failover: takes over from a lost primary region and reports which messages may be missing.
 
 use super::driver::{MoveQuery, MoveRequest, MoveResponse, PrimaryMove, Stage};
+use super::readiness::{Obstacle, Severity, StateKind};
 use super::{Backlog, DrainStatus, MoveBlocker, MoveOutcome, PossibleLoss, ReceivedStatus};
+use crate::humanize::pluralize;
 use base::{Now, RegionName};
 use std::collections::BTreeMap;
 
 /// What each region has received from the others.
 type ReceivedByRegion = BTreeMap<RegionName, BTreeMap<RegionName, ReceivedStatus>>;
+
+/// A standby that is being converted, or is rejoining, has given up its own progress and does not have the primary's yet.
+fn unfinished_copy(to: &RegionName, from: &RegionName, status: &ReceivedStatus) -> Option<MoveBlocker> {
+    let first = status.rejoining.first()?;
+    let topics = pluralize(status.rejoining.len() as u64, "topic");
+    let what = format!(
+        "region {to} is still copying {topics} from region {from} again, first {first}. A failover now keeps the messages, but \
+         can lose acknowledgements, committed offsets, MQTT sessions and AMQP queues for good"
+    );
+    let remedy = format!("if region {from} can return, start it and wait");
+    Some(MoveBlocker::LeftBehind {
+        obstacles: vec![Obstacle::new(StateKind::Subscriptions, Severity::Loss, what, remedy)],
+    })
+}
 
 impl PrimaryMove {
     /// The old primary, if reachable, reports its backlog; the other regions report what they received.
@@ -95,6 +111,7 @@ impl PrimaryMove {
         }
         let nothing = BTreeMap::new();
         let own = received.get(to).unwrap_or(&nothing);
+        losses.extend(own.iter().filter_map(|(from, status)| unfinished_copy(to, from, status)));
         for (other, report) in received.iter().filter(|(region, _)| *region != to) {
             let behind: Vec<&str> = report
                 .iter()

@@ -111,6 +111,9 @@ pub struct ReceivedStatus {
     pub connected: bool,
     pub last_heard_ms: Option<u64>,
     pub topics: Vec<ReceivedTopic>,
+    /// The topics that this standby has cut, and has not yet copied again from that region.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rejoining: Vec<String>,
 }
 
 impl ReceivedStatus {

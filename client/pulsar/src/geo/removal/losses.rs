@@ -3,7 +3,8 @@
 use crate::exit::Failure;
 use crate::geo::protect::{Regions, require_success};
 use crate::geo::scope::namespace_path;
-use base::{NamespaceName, RegionName};
+use api::late::LateStatus;
+use base::{NamespaceName, RegionName, TopicName};
 use parity::{DrainStatus, ReceivedStatus, pluralize};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -30,7 +31,11 @@ pub(super) async fn assess(
     for namespace in namespaces {
         let drain = if losses.is_complete { report(regions, removed, "drain", namespace).await? } else { None };
         match drain {
-            Some(drain) => losses.add_backlog(namespace, removed, &drain),
+            Some(drain) => {
+                losses.add_backlog(namespace, removed, &drain);
+                let late = report(regions, removed, "late", namespace).await?;
+                losses.add_late(namespace, removed, &late.unwrap_or_default());
+            }
             // A region that has lost its disks responds, and lacks the namespace.
             None => losses.compare_received(regions, removed, remaining, namespace).await?,
         }
@@ -62,6 +67,19 @@ impl Losses {
         }
         if drain.producers > 0 {
             self.known.push(format!("{namespace} has clients in region {removed}, whose messages would stay there"));
+        }
+    }
+
+    fn add_late(&mut self, namespace: &NamespaceName, removed: &RegionName, late: &BTreeMap<TopicName, LateStatus>) {
+        let held: u64 = late.values().flat_map(|status| status.held.values()).map(|held| held.messages).sum();
+        if held > 0 {
+            let messages = pluralize(held, "late message");
+            self.known.push(format!(
+                "region {removed} holds {messages} of {namespace}, which `meridian geo late` must publish or drop first"
+            ));
+        }
+        if late.values().any(|status| status.is_publishing) {
+            self.known.push(format!("region {removed} is still sending late messages of {namespace} to its primary"));
         }
     }
 

@@ -4,6 +4,7 @@
 
 use super::export::{OfGeneration, OfTenant, SentGeneration};
 use super::kafka_configs::{is_kafka_config, kafka_configs};
+use super::lost_deletions::undone_deletion;
 use base::{NamespaceName, RegionName, TenantName, TopicName};
 use context::{BrokerContext, primary};
 use parity::Divergence;
@@ -103,7 +104,8 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
         Key::Schema(topic, version) if is_topic_shared(topic, from, core) => {
             let is_erased =
                 core.mirrors_all_settings(topic.namespace()) && core.schemas.is_erased(topic, *version, value);
-            Ok((!is_erased).then(|| value.to_vec()))
+            let stored = undone_deletion(topic, *version, value, core).unwrap_or_else(|| value.to_vec());
+            Ok((!is_erased).then_some(stored))
         }
         Key::Generation(topic) if is_shared(topic.namespace(), from, core) => {
             merge_generation(from, topic, value, core)
@@ -257,12 +259,29 @@ fn merge_topic(from: &RegionName, topic: &TopicName, value: &[u8], core: &Broker
     changed(&ours, &Some(&merged))
 }
 
+/// With exact copies, the primary's topic stays, whichever kind it is.
+pub(crate) fn partitioning_conflict_between<'a>(
+    partitioned: &'a RegionName,
+    plain: &'a RegionName,
+    topic: &TopicName,
+    core: &BrokerContext,
+) -> Divergence<'a> {
+    let namespace = topic.namespace();
+    match core.log_copies(namespace).and_then(|_| core.directory.protected_primary(namespace)) {
+        Some(primary) if primary == partitioned => {
+            Divergence::StandbyPartitioning { primary: partitioned, standby: plain }
+        }
+        Some(primary) if primary == plain => Divergence::StandbyPartitioning { primary: plain, standby: partitioned },
+        Some(_) | None => Divergence::Partitioning { partitioned, plain },
+    }
+}
+
 /// Partitions are only ever added, so the larger count wins.
 fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
     let OfGeneration::<PartitionedRecord> { record: theirs, protected, .. } =
         serde_json::from_slice(value).map_err(text_of)?;
     if core.directory.has_topic(topic) {
-        return Err(Divergence::Partitioning { partitioned: from, plain: &core.options.region_name }.explain(topic));
+        return Err(partitioning_conflict_between(from, &core.options.region_name, topic, core).explain(topic));
     }
     let ours = core.directory.partitioned(topic);
     let new = || PartitionedRecord { created_ms: theirs.created_ms, ..PartitionedRecord::default() };

@@ -8,6 +8,7 @@
 //!
 //! **Tests**  `tests/schemas.rs`.
 
+use crate::replication::policy_sync::lost_deletions::{is_undone, is_undone_value};
 use crate::replication::policy_sync::merge::is_topic_shared;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
@@ -37,9 +38,11 @@ fn regions_of(topic: &TopicName, core: &BrokerContext) -> Vec<RegionName> {
 /// Sends a newly stored schema to the other regions if it was registered here.
 pub(crate) fn send_registered(key: &str, core: &BrokerContext, out: &mut Outbox) {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return };
-    if let Some(stored) =
-        core.schemas.registered(&topic, version).filter(|_| region_of(version) == Some(core.options.region))
-    {
+    let is_own = |stored: &&StoredSchema| match is_undone(&stored.schema) {
+        true => core.is_primary_of(topic.namespace()),
+        false => region_of(version) == Some(core.options.region),
+    };
+    if let Some(stored) = core.schemas.registered(&topic, version).filter(is_own) {
         regions_of(&topic, core).iter().for_each(|region| send(&topic, stored, region, core, out));
     }
 }
@@ -145,7 +148,13 @@ pub(crate) fn is_known_version(
 ) -> bool {
     let Some(Key::Schema(topic, version)) = Key::parse(key) else { return false };
     let Some(is_same) = core.schemas.matches_version(&topic, version, value.unwrap_or_default()) else { return false };
-    if !is_same && value.is_some() && is_topic_shared(&topic, from, core) {
+    if !is_same && value.is_some_and(is_undone_value) {
+        return false; // `lost_deletions` I2
+    }
+    let undone = core.schemas.registered(&topic, version).filter(|ours| !is_same && is_undone(&ours.schema));
+    if let Some(ours) = undone.filter(|_| is_topic_shared(&topic, from, core)) {
+        send(&topic, ours, from, core, out);
+    } else if !is_same && value.is_some() && is_topic_shared(&topic, from, core) {
         let text = format!(
             "topic {topic} has another schema {version} in region {from}, registered before the namespace was \
              replicated: consumers here read messages from there with the wrong one; register the schemas anew"

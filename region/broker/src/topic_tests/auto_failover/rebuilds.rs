@@ -116,6 +116,19 @@ fn an_empty_standby_copies_everything_and_is_elected_again() {
 }
 
 #[test]
+fn an_empty_primary_follows_the_deletions_that_it_was_sent_before_the_election() {
+    let mut voters = with_backlog(Some(0));
+    let name = TopicName::parse("persistent://acme/orders/deleted").unwrap();
+    let generation = tenancy::Generation::default().after_deletion(5, 0);
+    voters.brokers[EAST].put(keys::generation_key(&name), &generation);
+    voters.run(TIMEOUT);
+    voters.wipe(EAST);
+    voters.run(8 * TIMEOUT);
+    assert_eq!(voters.brokers[EAST].broker.core().directory.generations().of(&name), generation);
+    assert!(!voters.is_marked(EAST));
+}
+
+#[test]
 fn an_empty_primary_changes_nothing_in_its_standby_and_becomes_a_standby_itself() {
     let mut voters = with_backlog(Some(0));
     let positions = voters.positions(EAST);

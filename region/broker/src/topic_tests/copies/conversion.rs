@@ -89,6 +89,9 @@ fn a_standby_that_takes_over_before_it_has_copied_the_log_loses_no_message() {
     regions.drops = |frame| matches!(frame, RegionFrame::Entry { .. });
     convert(&mut regions, EAST);
     assert_eq!(positions(&regions, WEST), []);
+    regions.brokers[WEST].replies();
+    let replies = regions.brokers[WEST].topic_op(TopicOp::Heard);
+    assert!(matches!(&replies[..], [AdminReply::Heard(all)] if all.iter().any(|one| one.is_rejoining)), "{replies:?}");
     fail_over(&mut regions);
     run(&mut regions, 2);
     assert_eq!(read(&mut regions, WEST, 5), ["w1", "w2", "e1", "e2"]);
