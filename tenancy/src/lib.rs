@@ -99,7 +99,7 @@ pub use placement::{
     BookieInfo, FailureDomain, FailureDomains, IsolationFailover, IsolationPolicies, IsolationPolicy, Racks,
     ResourceQuota, UnloadScope,
 };
-pub use policies::{LocalPolicies, OffloadThreshold, Policies, PolicyRecord, RESTORED_UNTIL};
+pub use policies::{LocalPolicies, OffloadThreshold, Policies, PolicyRecord, RESTORED_UNTIL, RESTORING};
 pub use primary::{PrimaryAuthor, PrimaryError, PrimaryPhase, PrimaryRecord, PrimaryTransition, Publishers, ServedBy};
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
 pub use request_rates::RequestRates;

@@ -216,6 +216,8 @@ pub struct PolicyRecord {
 
 /// A namespace's property: a restore has brought back all topics that the bucket knew at this time, in Unix milliseconds.
 pub const RESTORED_UNTIL: &str = "meridian.restore.until";
+/// The property of a namespace while a restore into it is unfinished.
+pub const RESTORING: &str = "meridian.restore";
 
 fn is_zero(number: &u64) -> bool {
     *number == 0

@@ -154,6 +154,14 @@ impl BrokerContext {
         self.directory.primary(namespace)?.copies
     }
 
+    /// Whether a new topic starts at offset 0 despite earlier failovers: no former primary can return with a topic of its name, or a
+    /// restore gives it the offsets of a backup.
+    pub fn starts_topics_at_zero(&self, namespace: &NamespaceName) -> bool {
+        self.directory.namespace(namespace).is_some_and(|policies| {
+            policies.replication_clusters.len() < 2 || policies.properties.contains_key(tenancy::RESTORING)
+        })
+    }
+
     /// Whether a protected namespace is small enough to be converted to exact copies without an operator.
     pub fn converts_by_itself(&self, namespace: &NamespaceName) -> bool {
         self.options.convert_bytes_max.is_some_and(|most| self.usage.stored_bytes_of(namespace) <= most)

@@ -304,6 +304,13 @@ fn decide(
     let next = next.and_then(|next| next.with_protection(seen.protected.unwrap_or(current.protected)));
     let next = next.map_err(|error| rejected(namespace, &error))?;
     let mut next = if is_converted { context.core.converted(namespace, next, now_ms) } else { next };
+    // The only region that may have had topics which the primary lacked is now the primary itself.
+    let regions = context.directory().namespace(namespace).map_or(0, |policies| policies.replication_clusters.len());
+    let is_switched_over =
+        current.to.is_some() && current.to == next.home && matches!(change, ChangeBody::Settle { .. });
+    if let Some(copies) = next.copies.as_mut().filter(|_| is_switched_over && regions == 2) {
+        copies.closed_gaps = copies.gaps;
+    }
     match (&mut next.copies, seen.holds_late_messages) {
         (Some(copies), Some(holds)) => copies.holds_late_messages = holds,
         (None, Some(true)) => return Err(rejected(namespace, &PrimaryError::NoCopies)),

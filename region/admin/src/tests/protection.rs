@@ -273,6 +273,19 @@ fn a_restored_primary_of_exact_copies_starts_fresh_with_a_failover_to_itself() {
 }
 
 #[test]
+fn a_switchover_between_two_regions_lets_new_topics_start_at_zero_again() {
+    let mut fixture = fixture();
+    protect(&mut fixture, "east");
+    let mut record = fixture.get(PRIMARY);
+    record["copies"] = json!({"gaps": 7});
+    fixture.put("/homes/acme/orders".to_owned(), record.to_string().into());
+    let leave = json!({"do": "leave", "to": "west", "term": record["term"], "step": record["step"]});
+    assert_eq!(fixture.ok(Post, PRIMARY, &leave.to_string()).json()["copies"]["closed_gaps"], 0);
+    let body = settle(&mut fixture, "west", true);
+    assert_eq!(fixture.ok(Post, PRIMARY, &body).json()["copies"]["closed_gaps"], 7);
+}
+
+#[test]
 fn local_policies_and_properties_get_versions_once_every_node_keeps_them() {
     let wide = "/admin/v2/persistent/acme/orders/wide";
     let name = base::TopicName::parse("persistent://acme/orders/wide").unwrap();

@@ -149,6 +149,23 @@ fn both_regions_have_the_same_positions_and_offsets_through_restarts_and_switcho
 }
 
 #[test]
+fn a_new_topic_starts_above_the_gap_of_a_failover_unless_it_is_being_restored() {
+    for (is_restored, first_offset) in [(false, WEST_GAP), (true, 0)] {
+        let mut regions = copied(|policies| {
+            policies.properties.extend(is_restored.then(|| (tenancy::RESTORING.to_owned(), String::new())));
+        });
+        fail_over(&mut regions);
+        let west = &mut regions.brokers[WEST];
+        west.connect(3);
+        west.produce(3, CommandProducer { topic: OUTPUT.to_owned(), ..named(7, "out") });
+        west.publish(3, 0, "first");
+        let slot = west.broker.topics.slot_of(&TopicName::parse(OUTPUT).unwrap()).unwrap();
+        let record = west.broker.topics.by_slot[&slot].path.log.ledger().store().record();
+        assert_eq!(record.ledgers[0].start.map_or(0, |start| start.index()), first_offset);
+    }
+}
+
+#[test]
 fn a_failover_undoes_the_deletions_of_schemas_that_were_not_replicated() {
     let topic = TopicName::parse(TOPIC).unwrap();
     let registry = TopicName::parse(&format!("persistent://acme/orders/{}", TopicName::SCHEMA_REGISTRY)).unwrap();

@@ -306,7 +306,12 @@ impl TopicLog {
         let before: Option<TenureStart> = self.decode_record(TENURE_KEY);
         if before.as_ref().is_none_or(|start| (start.tenure, start.primary) != (role.tenure, role.primary)) {
             let copies = env.core.log_copies(self.name.namespace()).unwrap_or_default();
-            let skipped = before.as_ref().map_or(copies.closed_gaps, |start| start.gaps);
+            let is_new = end == 0 && self.ledger.chain().last_stored() == Position::EARLIEST;
+            let skipped = match &before {
+                Some(start) => start.gaps,
+                None if is_new && env.core.starts_topics_at_zero(self.name.namespace()) => copies.gaps,
+                None => copies.closed_gaps,
+            };
             let gap = end..end + copies.gaps.saturating_sub(skipped); // I3
             end = gap.end;
             // A log that has stored nothing since an earlier protection is no replica, but its consumers have had claimed IDs.

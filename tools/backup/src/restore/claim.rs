@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 /// The namespace property that holds `STAGE own|guest FLAGS` while a restore is unfinished.
-pub(super) const MARK: &str = "meridian.restore";
+pub(super) const MARK: &str = tenancy::RESTORING;
 /// Policies that affect how messages are stored, and so are set before publishing.
 const STORAGE_POLICIES: [&str; 6] =
     ["storageClass", "persistence", "bookieAffinity", "antiAffinity", "deduplication", "deduplicationEnabled"];
