@@ -298,7 +298,9 @@ def loss_in_the_primary():
         code, out, error = command(regions.west, "geo", "switchover", "--to", "east")
         assert code == 1 and "region east has given up" in out, out + error
         regions.geo("switchover", "east", "--accept-loss")
-        assert read_all(regions.east) == [*loss.kept, b"d"]
+        # A log that has lost only its end is still a prefix, so east has copied that end from west.
+        in_east = in_west if is_at_end else loss.kept
+        assert (got := read_all(regions.east)) == [*in_east, b"d"], (is_at_end, is_replicated, got)
 
 
 def loss_in_the_standby():
