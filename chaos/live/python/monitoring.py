@@ -33,6 +33,8 @@ WITH_TRAFFIC = ("groups.json", "protocols.json")
 ERRORS = re.compile(
     r"left_out|unavailable|rebalancing|rejected|dropped|discarded|errors|takeovers|refused|expired|overflowed|timeout"
 )
+# These series exist only while their alert fires, and no alert may fire here. geo/exact_copies.py checks them.
+ONLY_WHILE_FIRING = {"meridian_late_messages_held"}
 
 
 class Traffic:
@@ -230,7 +232,8 @@ def main() -> None:
         for name, region in regions.items():
             region.http("POST", f"/admin/v2/kafka/{NAMESPACE}/groups/idle/offsets", {"topic": "kept", "toEarliest": True})
             traffic[name].step()
-        for name in {name for rule in rules for name in re.findall(r"\b(?:meridian|pulsar)_\w+", rule["expr"])}:
+        metrics = {name for rule in rules for name in re.findall(r"\b(?:meridian|pulsar)_\w+", rule["expr"])}
+        for name in metrics - ONLY_WHILE_FIRING:
             prometheus.expect(f"count(count by (cluster) ({name}))", 2)
         boards = sorted((ROOT / "deploy/grafana").glob("*.json"))
         instance = f"127.0.0.1:{regions['east'].ports['http']}"
