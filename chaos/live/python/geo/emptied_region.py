@@ -19,6 +19,10 @@ JOBS = f"persistent/{MANUAL}/jobs"
 
 def restart_on_empty_disks(site: Site) -> None:
     site.kill()
+    start_on_empty_disks(site)
+
+
+def start_on_empty_disks(site: Site) -> None:
     for node in site.nodes:
         data = next(Path(node.folder).rglob("format.json")).parent
         for path in set(data.iterdir()) - {data / "identity"}:

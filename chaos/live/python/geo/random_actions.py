@@ -5,6 +5,7 @@ message with a receipt has arrived, and no result is doubled or missing. Every a
 """
 
 import argparse
+import itertools
 import os
 import random
 import time
@@ -15,9 +16,10 @@ from pathlib import Path
 
 from geo.applications import CountingFunction, Mirror, StreamsJob
 from geo.connected import ConnectedClients
+from geo.emptied_region import EMPTIED, start_on_empty_disks
 from geo.kinds import NAMESPACE, TOPICS, publish, read_all
 from geo.links import Network, Site
-from geo.witness import await_eligible, protect, regions_with_witness, serves
+from geo.witness import add_witness, await_eligible, protect, regions_with_witness, serves
 from region import until
 
 ROUND_TRIP_S = 0.02
@@ -25,21 +27,27 @@ LOSS = 0.005
 FAILOVER_MAX_S = 10
 PATIENCE_S = 90
 SCOPE = ("--namespace", NAMESPACE)
+PROTECTION = ("--auto-failover", "4s", "--max-loss", "0")
+# The topics of each application, and of a client.
+REBUILT_TOPICS = ("numbers-java", "input-partition-0", "counts-partition-1", "count-out", "items.public.items")
 
 
 class Regions:
     """The actions. Each ends with all three voters running."""
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
-        _, self.primary, self.standby, self.witness = regions_with_witness(str(folder), 1, Network(ROUND_TRIP_S / 2, LOSS))
+        self.folder, self.stack, self.network = folder, stack, Network(ROUND_TRIP_S / 2, LOSS)
+        _, self.primary, self.standby, self.witness = regions_with_witness(str(folder), 1, self.network)
         for voter in (self.primary, self.standby, self.witness):
             stack.callback(voter.kill)
         for site in (self.primary, self.standby):
             site.add_worker("--allow-net=public=127.0.0.1:*", f"--tables={folder.resolve() / 'tables'}")
         self.primary.must("admin", "namespaces", "set-retention", NAMESPACE, "--time", "-1", "--size", "-1")
-        protect(self.primary, "--auto-failover", "4s", "--max-loss", "0")
+        protect(self.primary, *PROTECTION)
         self.failovers_s: list[float] = []
         self.changes = 0
+        self.region_numbers = itertools.count(10)
+        self.rebuilt_topics = itertools.cycle(REBUILT_TOPICS)
 
     def await_ready(self) -> None:
         """The verdict says that the standby can take over."""
@@ -82,6 +90,40 @@ class Regions:
         publish(self.primary, "alone", ["confirmed"])
         self.standby.is_cut = False
 
+    def wipe_primary(self) -> None:
+        self.fail_over(self.primary.kill)
+        self.rejoin_empty()
+
+    def wipe_standby(self) -> None:
+        self.standby.kill()
+        self.rejoin_empty()
+
+    def rejoin_empty(self) -> None:
+        start_on_empty_disks(self.standby)
+        self.network.divert(self.standby, self.primary, "PUT")
+        self.standby.must("geo", "add-witness", "--url", self.witness.url)
+        until("the standby has copied everything", lambda: self.standby.http("GET", EMPTIED) == [], PATIENCE_S)
+        # This restarts the witness, so the primary's lease needs the standby's vote.
+        await_eligible(self.primary, self.standby)
+        add_witness(self.network, self.witness)
+
+    def rebuild_replica(self) -> None:
+        self.primary.must("geo", "pause-failover", *SCOPE)
+        self.standby.must("admin", "topics", "delete", f"{NAMESPACE}/{next(self.rebuilt_topics)}", "--force", "--rebuild")
+        self.primary.must("geo", "resume-failover", *SCOPE)
+
+    def add_and_remove_region(self) -> None:
+        number = next(self.region_numbers)
+        added = Site(str(self.folder), f"added-{number}", number)
+        self.stack.callback(added.kill)
+        self.network.join(added)
+        add_witness(self.network, self.witness)
+        protect(self.primary, *PROTECTION, standbys=f"{self.standby.name},{added.name}")
+        await_eligible(self.primary, added)
+        self.primary.must("geo", "remove-region", added.name)
+        self.network.sites.remove(added)
+        added.kill()
+
     def restart_witness(self) -> None:
         self.witness.kill()
         self.witness.start()
@@ -109,16 +151,20 @@ WEIGHTS = {
     Regions.freeze_primary: 1,
     Regions.restart_standby: 2,
     Regions.cut_standby: 1,
+    Regions.wipe_primary: 1,
+    Regions.wipe_standby: 1,
+    Regions.rebuild_replica: 1,
+    Regions.add_and_remove_region: 1,
     Regions.restart_witness: 1,
     Regions.unload_topics: 1,
     Regions.change_policy: 2,
     Regions.recreate_topic: 2,
 }
 # After these, acknowledgements may be lost, so that a Shared consumer gets messages again.
-MAY_REPEAT = (Regions.kill_primary, Regions.cut_primary, Regions.freeze_primary, Regions.unload_topics)
+MAY_REPEAT = (Regions.kill_primary, Regions.cut_primary, Regions.freeze_primary, Regions.wipe_primary, Regions.unload_topics)
 
 
-def run(folder: Path, seed: int, count: int, stack: ExitStack) -> str:
+def run(folder: Path, actions: list[Callable[[Regions], None]], stack: ExitStack) -> str:
     regions = Regions(folder, stack)
     sites = [regions.primary, regions.standby]
     url = "pulsar://" + ",".join(f"127.0.0.1:{site.node.ports['pulsar']}" for site in sites)
@@ -128,7 +174,6 @@ def run(folder: Path, seed: int, count: int, stack: ExitStack) -> str:
     applications = (job, CountingFunction(regions.primary), Mirror(folder, sites, stack))
 
     started = time.monotonic()
-    actions = random.Random(seed).choices(list(WEIGHTS), list(WEIGHTS.values()), k=count)
     for number, action in enumerate(actions, 1):
         regions.await_ready()
         with clients.publishing():
@@ -146,7 +191,7 @@ def run(folder: Path, seed: int, count: int, stack: ExitStack) -> str:
     kinds = dict(Counter(action.__name__ for action in actions))
     slowest_s = max(regions.failovers_s, default=0)
     failovers = f"{len(regions.failovers_s)} failovers within {slowest_s:.1f} s"
-    return f"{count} actions {kinds}; {failovers}; {counted} records counted once"
+    return f"{len(actions)} actions {kinds}; {failovers}; {counted} records counted once"
 
 
 def main() -> None:
@@ -154,9 +199,14 @@ def main() -> None:
     parser.add_argument("directory", type=Path)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--actions", type=int, default=20)
+    parser.add_argument("--replay", nargs="+", metavar="ACTION", help="run these actions instead of random ones")
     options = parser.parse_args()
+    if options.replay:
+        actions = [getattr(Regions, name) for name in options.replay]
+    else:
+        actions = random.Random(options.seed).choices(list(WEIGHTS), list(WEIGHTS.values()), k=options.actions)
     with ExitStack() as stack:
-        print("passed:", run(options.directory, options.seed, options.actions, stack), flush=True)
+        print("passed:", run(options.directory, actions, stack), flush=True)
     # The clients' threads would delay a normal exit.
     os._exit(0)
 
