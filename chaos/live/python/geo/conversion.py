@@ -23,6 +23,7 @@ from region import until
 
 SCOPE = ("--namespace", NAMESPACE)
 NEW_BINARY = region.BINARY
+OLD_BINARY = os.environ.get("MERIDIAN_OLD_BIN")
 
 
 def records(site: Site, topic: str) -> list[tuple[int, int]]:
@@ -94,7 +95,7 @@ def begin(site: Site, transactional_id: str) -> Any:
 def upgrade(east: Site, west: Site) -> None:
     """The regions then convert the namespace by themselves."""
     region.BINARY = NEW_BINARY
-    del os.environ[CONVERT_VARIABLE]
+    os.environ.pop(CONVERT_VARIABLE, None)
     for site in (west, east):
         site.kill()
         site.start()
@@ -142,8 +143,11 @@ def write_in_both(east: Site, west: Site) -> None:
 
 
 def main(folder: str, nodes: int = 1) -> None:
-    os.environ[CONVERT_VARIABLE] = "0"
-    region.BINARY = os.environ.get("MERIDIAN_OLD_BIN", NEW_BINARY)
+    if OLD_BINARY:
+        region.BINARY = OLD_BINARY
+    else:
+        # An old binary refuses to start with a setting that it does not know.
+        os.environ[CONVERT_VARIABLE] = "0"
     network = Network(delay_s=0.01)
     east, west = (network.join(Site(folder, name, number, nodes)) for number, name in enumerate(("east", "west"), 1))
     east.must("admin", "namespaces", "set-retention", NAMESPACE, "--time", "-1", "--size", "-1")
