@@ -184,14 +184,14 @@ LOGINS = {
 
 
 def attempt(name, *arguments):
-    """Waits while the server limits password checks, because that response says nothing about the password."""
+    """Waits while the server limits password checks, or a move reopens the topic. Neither says anything about the password."""
     results = []
 
     def is_checked():
         try:
             results.append(LOGINS[name](*arguments))
         except Exception as error:
-            if "too many passwords" not in repr(error):
+            if not any(text in repr(error) for text in ("too many passwords", "is closing; look it up again")):
                 raise
         return results
 
