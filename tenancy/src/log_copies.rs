@@ -101,6 +101,11 @@ impl LogCopies {
         Self { tenure, first_tenure: tenure, closed_gaps: self.gaps, failover: Tenure::default(), ..self }
     }
 
+    /// Whether a switchover cannot have led from `earlier` to this.
+    pub fn skips_a_move_since(self, earlier: Self) -> bool {
+        self.tenure > earlier.next_tenure()
+    }
+
     /// I3
     fn next_tenure(self) -> Tenure {
         let is_shared = self.tenure == self.first_tenure && self.tenure > Tenure::default();

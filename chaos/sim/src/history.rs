@@ -303,6 +303,8 @@ pub struct History {
     pub has_copies: bool,
     /// The lost region that has returned on old disks, and the step of that.
     pub old_disks: Option<(usize, u64)>,
+    /// When a lost region returned on empty or old disks.
+    pub returned_at: Option<Time>,
     /// An automatic failover runs, and no operator has overridden it.
     pub is_leased: bool,
     /// Receipts wait for the standbys.

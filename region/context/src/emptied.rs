@@ -29,8 +29,13 @@ impl BrokerContext {
         let own = Some(&self.options.region_name);
         // Only the primary changes a record without a step.
         let version = |record: &PrimaryRecord| (record.term, record.step, record.writer.clone());
-        let has_same_step = self.directory.primary(namespace).is_some_and(|stored| version(stored) == version(newer));
-        newer.copies.is_some() && newer.home.as_ref() == own && (newer.writer.as_ref() == own || has_same_step)
+        let stored = self.directory.primary(namespace);
+        let has_same_step = stored.is_some_and(|stored| version(stored) == version(newer));
+        // The target of a switchover has followed the tenure before it.
+        let copies = stored.and_then(|stored| stored.copies.zip(newer.copies));
+        let has_missed_move = copies.is_some_and(|(stored, newer)| newer.skips_a_move_since(stored));
+        let was_known = newer.writer.as_ref() == own || has_same_step || has_missed_move;
+        newer.copies.is_some() && newer.home.as_ref() == own && was_known
     }
 
     /// # Errors

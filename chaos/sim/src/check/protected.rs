@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>) {
     let Some(lost) = history.lost.first().map(|lost| lost.region).filter(|_| history.is_ordered) else { return };
     // A redirected consumer keeps the region of its plan.
-    let of_lost: BTreeSet<u64> =
-        history.primary_updates.iter().filter(|one| one.region == lost).map(|one| one.boot).collect();
+    let before_return = history.primary_updates.iter().filter(|one| history.returned_at.is_none_or(|at| one.at < at));
+    let of_lost: BTreeSet<u64> = before_return.filter(|one| one.region == lost).map(|one| one.boot).collect();
     let got = |name: &str| -> BTreeSet<&Message> {
         let all = history.delivered.iter().chain(&history.discarded);
         all.filter(|one| one.sub.name == name && !of_lost.contains(&one.boot)).flat_map(|one| one.present()).collect()

@@ -106,7 +106,8 @@ impl World {
             to: self.regions[to].name.clone(),
             is_dry_run: false,
             accepts_loss: !planned || leaves_records,
-            redelivers: false,
+            // After a failover, such a consumer discards what it has acknowledged, and acknowledges it again only with a newer message.
+            redelivers: self.operators.wipe.is_rebuilding() && self.options.geo.primary.cumulative,
             pause_max: PAUSE_MAX,
         };
         let places = (0..self.regions.len()).map(|region| self.move_region(region)).collect();

@@ -26,6 +26,13 @@ pub(super) struct Wipe {
     switch_over_at: Time,
 }
 
+impl Wipe {
+    /// Whether the run waits only for the switchover to the region that has returned.
+    pub(super) fn is_rebuilding(&self) -> bool {
+        self.switch_over_at > 0
+    }
+}
+
 impl World {
     /// `running` ends when the region is lost.
     pub(super) fn plan_wipe(&mut self, region: usize, running: Range<Time>) {
@@ -62,6 +69,7 @@ impl World {
             self.regions[region].wipe(&NamespaceName::new(NAMESPACE.0, NAMESPACE.1).expect("a valid name"));
         }
         self.lost.remove(&region);
+        self.history.returned_at = Some(self.now);
         // Its meters have gone back with its disks.
         self.history.usage.retain(|(of, _)| *of != region);
         for host in self.hosts_of(region) {

@@ -282,6 +282,10 @@ fn decide(
             }
             (PrimaryTransition::BeginSwitchover { to: to.clone(), until_ms: now_ms + seconds * 1_000 }, *seen)
         }
+        // Without the gap of a failover, the new primary would reuse the offsets of the messages that it lacks.
+        ChangeBody::Settle { home, seen } if is_undrained_move(current, home, context.directory().cluster_name()) => {
+            (PrimaryTransition::Failover { home: home.clone() }, *seen)
+        }
         ChangeBody::Settle { home, seen } => (PrimaryTransition::Set { home: home.clone() }, *seen),
         ChangeBody::Take { home, seen } => (PrimaryTransition::Failover { home: home.clone() }, *seen),
         ChangeBody::Clear { seen } => (PrimaryTransition::Clear, *seen),
@@ -317,6 +321,11 @@ fn decide(
         (None, Some(false)) | (_, None) => (),
     }
     Ok(Ok(next))
+}
+
+/// Whether the primary `own` hands exact copies over without a pause.
+fn is_undrained_move(current: &PrimaryRecord, to: &RegionName, own: &RegionName) -> bool {
+    current.copies.is_some() && current.to.is_none() && current.home.as_ref() == Some(own) && to != own
 }
 
 fn may_convert(context: &Context<'_>, namespace: &NamespaceName, convert: Convert) -> bool {

@@ -149,6 +149,19 @@ fn both_regions_have_the_same_positions_and_offsets_through_restarts_and_switcho
 }
 
 #[test]
+fn a_switchover_waits_until_its_target_has_responded_again() {
+    let mut regions = retaining();
+    regions.publish(EAST, &["a"]);
+    run(&mut regions, 2);
+    regions.drops = |frame| matches!(frame, RegionFrame::AckSyncReply { .. });
+    primary::start_switchover(&mut regions);
+    run(&mut regions, 1);
+    regions.brokers[EAST].replies();
+    let replies = regions.brokers[EAST].topic_op(TopicOp::Drain);
+    assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold > 0), "{replies:?}");
+}
+
+#[test]
 fn a_new_topic_starts_above_the_gap_of_a_failover_unless_it_is_being_restored() {
     for (is_restored, first_offset) in [(false, WEST_GAP), (true, 0)] {
         let mut regions = copied(|policies| {

@@ -96,7 +96,7 @@ fn unsynced_subscriptions(path: &DataPath, env: &TopicEnv<'_>) -> u64 {
         .map(|region| match log.is_copy_primary() {
             true => {
                 let has_local_txns = !log.txns().is_settled() || log.txns().has_open_without_log();
-                u64::from(has_local_txns || !replication.copies.0.standbys.is_confirmed_by(region, log))
+                u64::from(has_local_txns || !replication.copies.0.standbys.is_drained_to(region, log, env.core))
             }
             false => replication.replicated.unsynced_to(region, subs),
         })

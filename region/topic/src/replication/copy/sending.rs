@@ -68,6 +68,8 @@ struct Standby {
     announcement: MessageEnd,
     /// The message with the topic's identity (I3).
     introduction: MessageEnd,
+    /// The term and step of the last switchover for which it was sent a message.
+    probed: Option<(u64, u64)>,
     /// The updates that are sent and not stored.
     unconfirmed: VecDeque<(MessageEnd, Taken)>,
     /// The last stored one.
@@ -92,6 +94,7 @@ impl Standbys {
         self.follow_links(log, links, env);
         for standby in &mut self.all {
             standby.announce(log, env.core);
+            standby.probe(log, env.core);
             standby.release(log, links);
             if standby.take_update(env.now.mono, log) {
                 self.last_ticket = next_ticket(self.last_ticket, env.now.mono);
@@ -145,6 +148,14 @@ impl Standbys {
     pub(crate) fn is_confirmed_by(&self, region: &RegionName, log: &TopicLog) -> bool {
         let standby = self.all.iter().find(|standby| standby.region == *region);
         standby.is_some_and(|standby| standby.is_confirmed(log))
+    }
+
+    /// Like [`Self::is_confirmed_by`]. The target of a switchover must also have responded since that began.
+    pub(crate) fn is_drained_to(&self, region: &RegionName, log: &TopicLog, core: &BrokerContext) -> bool {
+        let switchover = switchover_to(region, log, core);
+        let standby = self.all.iter().find(|standby| standby.region == *region);
+        standby
+            .is_some_and(|standby| standby.is_confirmed(log) && (switchover.is_none() || standby.probed == switchover))
     }
 
     /// The last update that a standby has stored in this attempt of its link.
@@ -208,6 +219,7 @@ impl Standby {
             other_logs: 0,
             schema: None,
             introduction,
+            probed: None,
             unconfirmed: VecDeque::new(),
             confirmed: None,
             // A region of an older version never confirms it, and so gets no entries that it would misread.
@@ -233,6 +245,15 @@ impl Standby {
         }
         if !header.announced.is_empty() || !header.other_logs.is_empty() || header.schema.is_some() {
             self.announcement = self.channel.push(Update { header, ..Update::default() }.encode());
+        }
+    }
+
+    /// A standby that has restarted on old disks does not know this link. If a third region relays its frames, only a message shows that.
+    fn probe(&mut self, log: &TopicLog, core: &BrokerContext) {
+        let switchover = switchover_to(&self.region, log, core);
+        if switchover.is_some() && self.probed != switchover {
+            self.probed = switchover;
+            self.channel.push(Update::default().encode());
         }
     }
 
@@ -288,6 +309,12 @@ impl Standby {
         held.update.header.announced = announcements(held.next_cursor, log);
         self.unconfirmed.push_back((self.channel.push(held.update.encode()), held.taken));
     }
+}
+
+/// The term and step of the record of a running switchover to this region.
+fn switchover_to(region: &RegionName, log: &TopicLog, core: &BrokerContext) -> Option<(u64, u64)> {
+    let record = core.directory.primary(log.name().namespace())?;
+    (record.to.as_ref() == Some(region)).then_some((record.term, record.step))
 }
 
 fn latest_schema(log: &TopicLog, core: &BrokerContext) -> Option<u64> {
