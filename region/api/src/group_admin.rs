@@ -83,6 +83,9 @@ pub enum KafkaReply {
         start: u64,
         end: u64,
         at_time: Option<u64>,
+        /// For an operation without a time: the offsets that failovers have skipped.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        skipped: Vec<std::ops::Range<u64>>,
     },
     Located(RecordPosition),
 }

@@ -17,11 +17,12 @@ pub enum HoldReason {
     Untracked,
     Restricted,
     Lost,
+    Exclusive,
 }
 
 impl HoldReason {
     /// In the order of their stored numbers, from 1.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Input,
         Self::Superseded,
         Self::Repeated,
@@ -32,6 +33,7 @@ impl HoldReason {
         Self::Untracked,
         Self::Restricted,
         Self::Lost,
+        Self::Exclusive,
     ];
 
     pub fn name(self) -> &'static str {
@@ -46,6 +48,7 @@ impl HoldReason {
             Self::Untracked => "untracked",
             Self::Restricted => "restricted",
             Self::Lost => "lost",
+            Self::Exclusive => "exclusive",
         }
     }
 
@@ -61,6 +64,7 @@ impl HoldReason {
             Self::Untracked => {
                 "the topic cannot record more late messages of this failover, so it may publish one twice"
             }
+            Self::Exclusive => "a producer has exclusive access to the topic",
             Self::Lost => "the primary region had lost it before the conversion; consumers may have received it",
             Self::Restricted => "its producer has kept it from the primary region; publish it after a switchover here",
         }

@@ -90,6 +90,8 @@ pub struct Offsets {
     pub found: Option<TimedOffset>,
     /// For the admin API's `DurableBounds`: the start of a gap at the end of the log.
     pub trailing_gap: Option<u64>,
+    /// The offsets that failovers have skipped. Set with `trailing_gap`.
+    pub skipped: Vec<std::ops::Range<u64>>,
     pub epochs: crate::leader_epoch::LeaderEpochs,
 }
 

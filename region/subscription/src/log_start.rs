@@ -104,8 +104,8 @@ pub fn skipped_within(offsets: &Range<u64>, ledger: &ManagedLedger) -> u64 {
     gaps(ledger).map(|gap| gap.end.min(offsets.end).saturating_sub(gap.start.max(offsets.start))).sum()
 }
 
-/// Newest first.
-fn gaps(ledger: &ManagedLedger) -> impl Iterator<Item = Range<u64>> {
+/// The offsets that failovers have skipped, newest first.
+pub fn gaps(ledger: &ManagedLedger) -> impl Iterator<Item = Range<u64>> {
     let mut rest = ledger.cursors().owner_record(GAPS_KEY).map(|value| &value[..]).unwrap_or_default();
     std::iter::from_fn(move || Some(rest.try_get_u64().ok()?..rest.try_get_u64().ok()?))
 }

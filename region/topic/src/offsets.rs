@@ -72,6 +72,7 @@ struct Query {
     /// The position before the end.
     last: Position,
     trailing_gap: Option<u64>,
+    skipped: Vec<std::ops::Range<u64>>,
     stage: Stage,
     /// I3
     deadline: Option<Mono>,
@@ -250,7 +251,17 @@ impl OffsetQueries {
                     let durable_end = log.state().next_index;
                     let epochs = leader_epochs(log, env.core);
                     let trailing_gap = query.trailing_gap;
-                    break Ok(Offsets { bounds, durable_end, producers, start_after, found, trailing_gap, epochs });
+                    let skipped = std::mem::take(&mut query.skipped);
+                    break Ok(Offsets {
+                        bounds,
+                        durable_end,
+                        producers,
+                        start_after,
+                        found,
+                        trailing_gap,
+                        skipped,
+                        epochs,
+                    });
                 }
                 Step::Failed(reason) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name());
@@ -287,6 +298,7 @@ impl Query {
             bounds,
             last: Position::EARLIEST,
             trailing_gap: None,
+            skipped: Vec::new(),
             stage: Stage::End,
             deadline: None,
             has_timed_out: false,
@@ -317,6 +329,7 @@ impl Query {
         match self.call.query {
             OffsetQuery::DurableBounds if self.call.requester.is_admin() => {
                 self.trailing_gap = log.state().trailing_gap().map(|offset| offset.min(end));
+                self.skipped = log_start::gaps(log.ledger()).collect();
                 BOUNDS_ONLY
             }
             OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,

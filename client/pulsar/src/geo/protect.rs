@@ -11,15 +11,20 @@ use crate::geo::auto_failover;
 use crate::geo::check::{self, CheckReport};
 use crate::geo::primary::{self, Convert, ProtectionChange};
 use crate::geo::regions::{read, send_with_retry, strings};
+use crate::geo::rpc;
 use crate::geo::scope::{Scope, namespace_path};
 use crate::geo::topology::Topology;
 use crate::http::{HttpClient, HttpResponse, encode};
 use base::{NamespaceName, RegionName, TenantName};
-use parity::{Capability, MoveBlocker, RegionInventory, StateKind};
+use parity::{Capability, MoveBlocker, MoveQuery, MoveRequest, MoveResponse, RegionInventory, StateKind};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::GeoDurability;
+
+/// How long a conversion waits for the standbys' acknowledgements.
+const PROGRESS_TIME_MAX: Duration = Duration::from_secs(20);
+const PROGRESS_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How long the final check waits for the standbys' records.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -476,6 +481,27 @@ impl Regions {
         Ok(())
     }
 
+    /// A conversion replaces the standbys' acknowledgements and committed offsets, so the primary must have them first.
+    async fn await_progress_of_standbys(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+        let deadline = tokio::time::Instant::now() + PROGRESS_TIME_MAX;
+        let members = self.topology.namespace_regions(namespace).await?;
+        for region in members.into_iter().map(|member| member.name).filter(|name| *name != wanted.primary) {
+            let query = MoveQuery { region, request: MoveRequest::GetDrain };
+            while matches!(rpc::send(&self.topology, namespace, &query).await, MoveResponse::Drain(drain) if drain.untold > 0)
+            {
+                if tokio::time::Instant::now() >= deadline {
+                    return Err(Failure::refused(format!(
+                        "{namespace} is protected, but not converted: region {} has acknowledgements or offsets that the primary \
+                         lacks. Run this again when `meridian geo status` shows no lag",
+                        query.region
+                    )));
+                }
+                tokio::time::sleep(PROGRESS_POLL_INTERVAL).await;
+            }
+        }
+        Ok(())
+    }
+
     async fn protect(
         &self,
         namespace: &NamespaceName,
@@ -490,6 +516,13 @@ impl Regions {
         // First, so that a new standby never serves clients itself, and so that the next write gives it the namespace's rates.
         let holds_late_messages = wanted.holds_late_messages;
         let change = ProtectionChange { protected: Some(true), convert, holds_late_messages };
+        if convert == Some(Convert::Now) {
+            let unconverted = ProtectionChange { convert: None, holds_late_messages: None, ..change };
+            let (record, _) = primary::change(topology, namespace, Some(&wanted.primary), unconverted).await?;
+            if record.awaits_conversion() {
+                self.await_progress_of_standbys(namespace, wanted).await?;
+            }
+        }
         primary::change(topology, namespace, Some(&wanted.primary), change).await?;
         self.call(&wanted.primary, "POST", &replication, Some(&json!(regions))).await?;
         for standby in &wanted.standbys {

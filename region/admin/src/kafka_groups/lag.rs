@@ -8,6 +8,7 @@ use api::admin_command::{AdminReply, TopicOp};
 use api::group_admin::{GroupReport, GroupStatus, KafkaOp, KafkaReply, PartitionReport};
 use base::{NamespaceName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 /// Partitions of one share group that are looked at.
@@ -114,7 +115,8 @@ impl Survey {
         best_effort(context.core, commands.collect(), time, |context, replies| {
             let mut by_log: BTreeMap<TopicName, Vec<AdminReply>> = BTreeMap::new();
             queries.into_iter().zip(replies).for_each(|((log, _), reply)| by_log.entry(log).or_default().push(reply));
-            let unused = vec![AdminReply::Kafka(KafkaReply::Offsets { start: 0, end: 0, at_time: None })];
+            let unused =
+                vec![AdminReply::Kafka(KafkaReply::Offsets { start: 0, end: 0, at_time: None, skipped: Vec::new() })];
             let finish = |(namespace, mut group, logs): (_, GroupReport, Vec<TopicName>)| {
                 for (row, log) in group.partitions.iter_mut().zip(logs) {
                     by_log.get(&log).unwrap_or(&unused).iter().for_each(|reply| apply(row, &group.name, reply));
@@ -133,14 +135,19 @@ impl Survey {
     }
 }
 
+fn count_offsets(unread: Range<u64>, skipped: &[Range<u64>]) -> u64 {
+    let overlap = |gap: &Range<u64>| gap.end.min(unread.end).saturating_sub(gap.start.max(unread.start));
+    unread.end.saturating_sub(unread.start).saturating_sub(skipped.iter().map(overlap).sum())
+}
+
 fn apply(row: &mut PartitionReport, group: &str, reply: &AdminReply) {
     match reply {
         // Without a time, the owner reports where a gap at the end of the log starts.
-        AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time: gap }) => {
+        AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time: gap, skipped }) => {
             row.start_offset = Some(*start);
             row.end_offset = Some(*end);
             let committed = row.offset.and_then(|offset| u64::try_from(offset).ok());
-            row.lag = committed.map(|offset| gap.unwrap_or(*end).saturating_sub(offset.max(*start)));
+            row.lag = committed.map(|offset| count_offsets(offset.max(*start)..gap.unwrap_or(*end), skipped));
         }
         AdminReply::Stats(stats) if row.offset.is_none() => {
             row.lag = stats.subscriptions.get(group).map(|own| own.backlog.msg_backlog);
@@ -150,5 +157,17 @@ fn apply(row: &mut PartitionReport, group: &str, reply: &AdminReply) {
         }
         AdminReply::Failed(failure) => row.error = Some(failure.reason.clone()),
         _ => (),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gaps_of_failovers_are_no_lag() {
+        let skipped = [1_000..2_000, 5..100];
+        let lags = [0..2_003, 5..100, 50..102, 2_001..2_003].map(|unread| count_offsets(unread, &skipped));
+        assert_eq!(lags, [908, 0, 2, 2]);
     }
 }

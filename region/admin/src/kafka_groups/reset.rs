@@ -138,7 +138,7 @@ impl Reset {
 
     fn target(&self, one: &GroupOffset, previous: Option<i64>, reply: AdminReply) -> Result<i64, ApiError> {
         let [start, end, at_time] = match reply {
-            AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time }) => {
+            AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time, .. }) => {
                 [start, end, at_time.unwrap_or(end)].map(u64::cast_signed)
             }
             other => return Err(failure_of(other)),

@@ -41,6 +41,8 @@ pub(crate) struct CatchUp {
     pub revision: u64,
     pub began: Now,
     pub took: Duration,
+    /// It was barred, and only its messages were checked.
+    pub is_partial: bool,
 }
 
 impl Stage {
@@ -187,7 +189,12 @@ impl Barriers {
         now: Mono,
         core: &BrokerContext,
     ) {
-        let before = if core.log_copies(namespace).is_some() { Stage::RedoCursor } else { Stage::Rest };
+        let before = match core.log_copies(namespace) {
+            // Lifting a bar only makes receipts wait again. Each further stage would add round trips to the time that this may take.
+            Some(_) if core.is_barred(namespace, region) => Stage::FunctionState,
+            Some(_) => Stage::RedoCursor,
+            None => Stage::Rest,
+        };
         let tenant = namespace.tenant().clone();
         let namespace = Some(namespace.clone());
         let region = region.clone();
@@ -291,6 +298,7 @@ impl Barriers {
                 revision,
                 began,
                 took: router.now.mono.since(began.mono),
+                is_partial: passed.request.scope.before == Stage::FunctionState,
             });
         }
         for ((topic, progress), ticket) in passed.waiters {

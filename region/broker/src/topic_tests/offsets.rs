@@ -254,7 +254,7 @@ fn the_lag_and_the_reset_of_a_group_see_beyond_an_open_transaction() {
     put(&mut broker, "a");
     for (time_ms, expected) in [(None, None), (Some(broker.now.wall_ms), Some(1))] {
         let replies = broker.topic_op(TopicOp::Kafka(Box::new(KafkaOp::Offsets { time_ms })));
-        let [AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time })] = replies[..] else {
+        let [AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time, .. })] = replies[..] else {
             panic!("{replies:?}")
         };
         assert_eq!((start, end, at_time), (0, 2, expected));

@@ -54,6 +54,19 @@ impl Admin {
             );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
+        let held = path.log.tail_state().held_messages();
+        if held > 0 {
+            let topic = path.log.name();
+            let messages = parity::pluralize(held, "late message");
+            // A standby that does not follow a deletion is being rebuilt, and would not get them back.
+            let is_rebuilt = path.log.is_copy_standby() && env.core.require_current(topic).is_ok();
+            if force == Force::No || is_rebuilt {
+                let reason =
+                    format!("Topic {topic} holds {messages}; publish or drop them with `meridian geo late` first");
+                return fail(env.out, id, FailureKind::Precondition, reason);
+            }
+            env.out.alarm(format!("{topic} is deleted with the {messages} that this region held"));
+        }
         clients.disconnect_all(path, env);
         path.replication.links.stop("the topic is deleted", env.out);
         self.pending.or_default().deleting.push(id);

@@ -12,9 +12,13 @@ use groups::Outcome;
 
 pub(super) fn reply_with_offsets(id: AdminId, outcome: Result<Offsets, BrokerError>, out: &mut Outbox) {
     match outcome {
-        Ok(Offsets { bounds, found, trailing_gap, .. }) => {
+        Ok(Offsets { bounds, found, trailing_gap, skipped, .. }) => {
             let at_time = found.map(|found| found.offset).or(trailing_gap);
-            reply(out, id, AdminReply::Kafka(KafkaReply::Offsets { start: bounds.start, end: bounds.end, at_time }));
+            reply(
+                out,
+                id,
+                AdminReply::Kafka(KafkaReply::Offsets { start: bounds.start, end: bounds.end, at_time, skipped }),
+            );
         }
         Err((code, reason)) => fail(out, id, code.into(), reason),
     }

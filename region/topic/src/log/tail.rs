@@ -99,6 +99,10 @@ pub(crate) struct TailState {
 }
 
 impl TailState {
+    pub(crate) fn held_messages(&self) -> u64 {
+        self.held.values().map(|held| held.messages).sum()
+    }
+
     pub(crate) fn count_held(&mut self, reason: HoldReason, entry: &TailEntry) {
         let stored_ms = StoredHead::decode(&entry.data.head).map_or(0, |head| head.broker_timestamp_ms);
         let held =

@@ -92,6 +92,10 @@ impl Producers {
         self.by_name.values().filter_map(|key| self.by_key.get(key).map(Box::as_ref))
     }
 
+    pub(crate) fn has_exclusive(&self) -> bool {
+        self.exclusive.is_some()
+    }
+
     /// The producers that wait for exclusive access.
     pub(crate) fn queued(&self) -> impl Iterator<Item = &ProducerSpec> + '_ {
         self.waiting.iter()

@@ -258,7 +258,7 @@ impl Running {
         if is_shown_in_place(entry, log) {
             return Ok(None); // I1
         }
-        if let Some(reason) = self.reason_to_hold(entry, log, env) {
+        if let Some(reason) = self.reason_to_hold(entry, path.publishing.producers.has_exclusive(), log, env) {
             return Ok(Some(reason));
         }
 
@@ -283,7 +283,13 @@ impl Running {
         Ok((!is_whole).then_some(HoldReason::Superseded))
     }
 
-    fn reason_to_hold(&self, entry: &TailEntry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<HoldReason> {
+    fn reason_to_hold(
+        &self,
+        entry: &TailEntry,
+        has_exclusive_producer: bool,
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Option<HoldReason> {
         if log.terminated().is_some() {
             return Some(HoldReason::Terminated);
         }
@@ -296,6 +302,7 @@ impl Running {
         let reasons = [
             (copies.is_lossless_since(original.ledger.tenure()), HoldReason::Unconfirmed),
             (copies.holds_late_messages, HoldReason::Policy),
+            (has_exclusive_producer, HoldReason::Exclusive),
             (is_unknown || self.conflicts.is_repeated(entry), HoldReason::Repeated),
             (!log.state().late.has_room(original, APPENDING_MAX), HoldReason::Untracked),
         ];

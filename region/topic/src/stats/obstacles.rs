@@ -33,7 +33,7 @@ pub(super) fn not_followed_from(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(Reg
 /// Reported for every other region, which all lack them.
 fn held_late_messages(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
     let log = &path.log;
-    let held: u64 = log.tail_state().held.values().map(|held| held.messages).sum();
+    let held = log.tail_state().held_messages();
     let describe = |from: &RegionName| {
         let messages = parity::pluralize(held, "late message");
         let what = format!("{}: only region {} has {messages}", log.name(), env.core.options.region_name);

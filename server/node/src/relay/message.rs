@@ -258,7 +258,7 @@ converted! {
     Offsets as PeerOffsets: |own| ((own.bounds, own.start_after), Some((own.durable_end, own.epochs.clone()))),
         |((bounds, start_after), added)| {
             let (durable_end, epochs) = added.unwrap_or_else(|| (bounds.end, LeaderEpochs::default()));
-            Some(Offsets { bounds, durable_end, producers: Vec::new(), start_after, found: None, trailing_gap: None, epochs })
+            Some(Offsets { bounds, durable_end, producers: Vec::new(), start_after, found: None, trailing_gap: None, skipped: Vec::new(), epochs })
         };
     EntryData as ((Bytes, Bytes), u32): |data| ((data.head.clone(), data.body.clone()), data.checksum()),
         |((head, body), checksum)| Some(EntryData::with_checksum(head, body, checksum));

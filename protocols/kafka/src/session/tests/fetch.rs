@@ -105,6 +105,7 @@ impl Consumer {
                     start_after,
                     found: None,
                     trailing_gap: None,
+                    skipped: Vec::new(),
                     epochs,
                 });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))

@@ -94,6 +94,7 @@ impl Broker {
                     start_after,
                     found: None,
                     trailing_gap: None,
+                    skipped: Vec::new(),
                     epochs,
                 });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))

@@ -99,6 +99,7 @@ impl Fixture {
                     start_after,
                     found: None,
                     trailing_gap: None,
+                    skipped: Vec::new(),
                     epochs,
                 });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))

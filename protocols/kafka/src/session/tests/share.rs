@@ -53,6 +53,7 @@ fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
                     start_after: None,
                     found: None,
                     trailing_gap: None,
+                    skipped: Vec::new(),
                     epochs,
                 });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))

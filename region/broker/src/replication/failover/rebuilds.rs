@@ -31,7 +31,7 @@ fn own_tenure(namespace: &NamespaceName, core: &BrokerContext) -> Option<Tenure>
 
 /// Called every tick on the gateway, with the barriers that have passed since the last one.
 pub(super) fn review(passed: &[CatchUp], holder: &Holder, transport: &mut Transport, env: &mut FailoverEnv<'_>) {
-    for CatchUp { namespace, region, began, .. } in passed {
+    for CatchUp { namespace, region, began, .. } in passed.iter().filter(|one| !one.is_partial) {
         let marked_since = env.core.inventories.emptied_since(namespace, region);
         let is_current = marked_since.is_some_and(|since| since <= began.mono); // I1
         let Some(tenure) = own_tenure(namespace, env.core).filter(|_| is_current) else { continue };

@@ -301,6 +301,7 @@ fn advance(passed: &CatchUp, claim: &Claim, decisions: &mut Decisions, env: &mut
             }
             Standby::Ineligible { reason: "it is catching up".to_owned() }
         }
+        Some(Standby::Ineligible { .. }) | None if passed.is_partial => return,
         Some(Standby::Ineligible { .. }) | None => {
             // A barrier covers only messages; the inventories show the rest.
             if !matches!(env.inventories.readiness(env.now.mono, namespace, region), Some(Ok(()))) {

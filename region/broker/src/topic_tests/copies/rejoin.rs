@@ -2,6 +2,7 @@
 
 use super::transactions::{pipeline, process};
 use super::{connect_producer, copied, fail_over, log, positions, read, retaining, subscriptions, switch_over};
+use crate::fixture::clients::named;
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use crate::topic_tests::txn_fixture::Txn;
@@ -11,8 +12,8 @@ use base::SubscriptionName;
 use managed::SetName;
 use std::time::Duration;
 use tenancy::Retention;
-use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{CommandProducer, MessageMetadata, ProducerAccessMode};
 use wire::region::RegionFrame;
 
 fn lose(regions: &mut Regions, texts: &[&str]) {
@@ -58,6 +59,20 @@ fn the_tail_is_published_after_the_new_entries_and_the_region_can_take_over_agai
     regions.publish(EAST, &["c"]);
     assert_eq!(read(&mut regions, EAST, 6), ["a", "b", "x", "y", "c"]);
     assert!(regions.brokers.iter().all(|broker| broker.alarms.is_empty()), "{:?}", regions.brokers[EAST].alarms);
+}
+
+#[test]
+fn a_tail_is_held_while_a_producer_has_exclusive_access_and_keeps_its_topic_from_being_rebuilt() {
+    let mut regions = retaining();
+    lose(&mut regions, &["tail"]);
+    regions.brokers[WEST].close(1);
+    regions.brokers[WEST].connect(1);
+    let producer_access_mode = Some(ProducerAccessMode::Exclusive as i32);
+    regions.brokers[WEST].produce(1, CommandProducer { producer_access_mode, ..named(1, "only") });
+    reconnect(&mut regions);
+    assert_eq!(late(&mut regions, LateOp::List), [(HoldReason::Exclusive, 1)]);
+
+    regions.brokers[EAST].failure(TopicOp::Delete { force: Force::Yes }, &["1 late message", "geo late"]);
 }
 
 #[test]

@@ -125,12 +125,25 @@ impl Inventory {
                 format!("upgrade every node of region {to} and configure [offload], or size its disks for them");
             all.push(Obstacle::new(StateKind::ObjectStore, Severity::Notice, what, remedy));
         }
-        if self.namespace.needs_conversion && target.region.offers.contains(&Capability::exact_copies()) {
+        let can_convert = |region: &RegionInventory| region.offers.contains(&Capability::exact_copies());
+        if self.namespace.is_protected
+            && !self.namespace.has_copies
+            && (can_convert(&self.region) || can_convert(&target.region))
+        {
             let what = format!(
                 "region {to} is no exact copy yet, so a failover can change offsets and message IDs, and repeat the results of \
                  transactions"
             );
-            let remedy = "run `meridian geo protect` again with --convert; the standbys cannot take over while they copy the logs";
+            let remedy = match self.namespace.needs_conversion {
+                _ if !can_convert(&self.region) || !can_convert(&target.region) => "upgrade every node of every region",
+                true => {
+                    "run `meridian geo protect` again with --convert; the standbys cannot take over while they copy the logs"
+                }
+                false => {
+                    "it is converted 15 s after all its regions are upgraded and connected, unless its producers may publish \
+                     everywhere"
+                }
+            };
             all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy.to_owned()));
         }
         let difference_ms = self.region.taken_at.abs_diff(target.region.taken_at);
