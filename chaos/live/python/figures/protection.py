@@ -30,7 +30,10 @@ def geo(east: Any, *words: str) -> int:
 
 
 def set_protected(east: Any, is_protected: bool) -> None:
-    steps = [("protect", "--primary", "east", "--standby", "west")] if is_protected else [("unprotect",), ("remove-primary",)]
+    # A binary from before exact copies can be measured too.
+    convert = ["--convert"] if "--convert" in run("geo", "protect", "--help")[1] else []
+    protect = ("protect", "--primary", "east", "--standby", "west", *convert)
+    steps = [protect] if is_protected else [("unprotect",), ("remove-primary",)]
     for step in steps:
         assert geo(east, *step) == 0, step
 

@@ -142,6 +142,17 @@ def write_in_both(east: Site, west: Site) -> None:
     east.must("geo", "verify", *SCOPE)
 
 
+def convert_again(east: Site, west: Site) -> None:
+    """The protection cannot end while the standby is copying the logs."""
+    east.must("admin", "namespaces", "set-namespace-replication-rate", NAMESPACE, "--msg-dispatch-rate", "1")
+    protect(east, "--convert")
+    west.kill()
+    code, output = east.cli("geo", "unprotect", *SCOPE)
+    assert code != 0 and "region west is still copying" in output, output
+    east.must("admin", "namespaces", "remove-namespace-replication-rate", NAMESPACE)
+    west.start()
+
+
 def main(folder: str, nodes: int = 1) -> None:
     if OLD_BINARY:
         region.BINARY = OLD_BINARY
@@ -168,7 +179,7 @@ def main(folder: str, nodes: int = 1) -> None:
 
     write_in_both(east, west)
     before = records(east, "orders")
-    protect(east, "--convert")
+    convert_again(east, west)
     await_replicated(east, west)
     east.kill()
     west.must("geo", "failover", *SCOPE, "--to", "west")
