@@ -149,6 +149,19 @@ fn both_regions_have_the_same_positions_and_offsets_through_restarts_and_switcho
 }
 
 #[test]
+fn a_switchover_closes_a_producer_only_after_the_receipts_that_wait_for_a_slow_standby() {
+    let mut regions = copied(|policies| policies.geo_durability = Some(tenancy::GeoDurability::Sync { regions: 1 }));
+    regions.hold_entries = true;
+    regions.publish(EAST, &["a"]);
+    primary::start_switchover(&mut regions);
+    run(&mut regions, 3);
+    regions.release();
+    run(&mut regions, 1);
+    let lines = regions.brokers[EAST].lines(1);
+    assert_eq!(lines[1..], ["receipt 1:0 at 0", "close producer 1"], "geo_durability R2");
+}
+
+#[test]
 fn a_switchover_waits_until_its_target_has_responded_again() {
     let mut regions = retaining();
     regions.publish(EAST, &["a"]);

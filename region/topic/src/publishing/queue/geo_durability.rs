@@ -6,7 +6,8 @@
 //! **Invariants**
 //! - R1  a closing topic gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not resend. A topic
 //!   that is gone, or moves to another node, sends no receipt for an unconfirmed message.
-//! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
+//! - R2  while publishing is blocked, closing a producer does not wait for its receipts. In a switchover it does, because the producer
+//!   would send those messages again to a region that has them.
 //! - R3  unless they are exact copies, other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
 //!   for the stable position. It passes the waiting receipts of other producers.
 //! - R4  a primary region without its lease sends no receipt, also none for a message that it accepted before, and confirms no commit.
@@ -24,6 +25,7 @@ use api::event::{ClientEvent, ErrorCode, ProducerReady};
 use api::publish::SequenceIds;
 use base::{Mono, Now, Position, RegionName, earliest};
 use context::outbox::TopicEvent;
+use context::primary::Routing;
 use entry::EntryView;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -258,7 +260,8 @@ impl PublishQueue {
             env.ingress.release_receipt(response.key.conn, env.out);
             response.send(env);
         }
-        if self.receipts.is_alarmed() && self.has_closing_producers {
+        let is_moving = || matches!(env.core.producer_routing(log.name().namespace()), Routing::Switchover(..));
+        if self.receipts.is_alarmed() && self.has_closing_producers && !is_moving() {
             self.has_closing_producers = false;
             self.release_closing_producers(log, env);
         }
