@@ -360,7 +360,9 @@ fn exact_copies_rejoin_after_failovers() {
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.
-        for seed in 0..4 {
+        // In the further seeds of `lease`, a restored region is the target of a switchover, or was restored from before one.
+        let further = if kind == Kind::Lease { [20, 91] } else { [43, 56] };
+        for seed in (0..4).chain(further) {
             let options = kind.pinned_options(seed, &Pins::default()).with_wipes();
             assert_passes(options, &format!("{} --wipes", kind.name()));
         }

@@ -39,8 +39,10 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         let all = of(&|_| true);
         let own = of(&|by| history.producers[by].region == region);
         // A late message has a mark. A region may also have stored a tail that none of its readers has seen.
-        let has_tails =
-            history.has_copies && history.delivered.iter().any(|one| one.position.ledger.tenure() > Tenure(0));
+        // After two failovers, a region may copy again what it has cut, although no message has a later position.
+        let has_moved = history.delivered.iter().any(|one| one.position.ledger.tenure() > Tenure(0));
+        let has_failed_over = history.primary_updates.iter().any(|update| update.epoch.0 > 0);
+        let has_tails = history.has_copies && (has_moved || has_failed_over);
         let marks = |amount: Amount| Amount(amount.0, amount.1 + if has_tails { amount.0 * LATE_BYTES_MAX } else { 0 });
         let most = if has_tails { marks(sum([all, all])) } else { all };
         expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, most));
