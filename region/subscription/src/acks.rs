@@ -126,6 +126,7 @@ impl Subscription {
 
     /// Handles the completion of a cursor operation that this subscription started.
     pub fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), CursorError>, env: &mut Env<'_>) {
+        self.is_read_only |= matches!(result, Err(CursorError::Copied { .. }));
         match self.acks.ops.finish(ctx, result, env.now.mono) {
             Some((op, Ok(()))) => self.handle_durable(ctx, op, env),
             Some((op, Err(_))) => self.handle_failed_op(ctx, op, env),

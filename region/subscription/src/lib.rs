@@ -199,6 +199,8 @@ pub struct Subscription {
     pub merger: AckMerger,
     /// The standbys copy its cursor, so nothing is merged.
     is_copied: bool,
+    /// The log has refused an operation, because this is a standby's copy of the cursor. A loaded topic keeps that role.
+    is_read_only: bool,
     pub meters: LazyBox<SubscriptionMeters>,
     pub limiter: LimiterSlot,
     /// The message ids that its consumers see.
@@ -232,6 +234,7 @@ impl Subscription {
             reset: CursorReset::default(),
             merger: AckMerger::default(),
             is_copied: false,
+            is_read_only: false,
             meters: LazyBox::default(),
             limiter: LimiterSlot::default(),
             ids: LazyBox::default(),

@@ -192,7 +192,7 @@ impl Subscription {
         let (Some(txns), Some(own)) = (env.txns.as_used(), env.ledger.cursor(self.cursor())) else { return };
         let chain = env.ledger.chain();
         let ops = &mut self.acks.ops;
-        let is_held = self.reset.is_running() || ops.is_waiting() || !env.ledger.is_open();
+        let is_held = self.is_read_only || self.reset.is_running() || ops.is_waiting() || !env.ledger.is_open();
         if txns.aborted().last().is_none_or(|last| last <= own.mark_delete()) || is_held {
             return;
         }
