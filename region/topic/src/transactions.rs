@@ -152,7 +152,14 @@ impl Transactions {
         self.state.or_default().last_message.handle_read(result.as_deref(), log, env);
     }
 
-    /// Returns `call`, unless it asks for the last message id and that needs a read first.
+    /// Called when the topic opens, and withholds all entries until its standbys have confirmed them.
+    pub(crate) fn await_confirmation(&mut self, log: &TopicLog) {
+        if let Some(last) = log.state().last {
+            self.state.or_default().last_message.await_confirmation(last.position);
+        }
+    }
+
+    /// Returns `call`, unless it asks for the topic's latest state, and that needs a read or the standbys' confirmation first.
     pub(crate) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
         if log.txns().as_used().is_none() {
             Some(call)
@@ -162,8 +169,8 @@ impl Transactions {
     }
 
     /// The calls that [`Self::admit`] held back and that can be handled now.
-    pub(crate) fn take_resumed(&mut self) -> Vec<TopicCall> {
-        self.state.if_used().map(|state| state.last_message.take_resumed()).unwrap_or_default()
+    pub(crate) fn take_resumed(&mut self, log: &TopicLog) -> Vec<TopicCall> {
+        self.state.if_used().map(|state| state.last_message.take_resumed(log)).unwrap_or_default()
     }
 
     /// The topic is gone: fails the requests that wait.

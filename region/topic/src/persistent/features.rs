@@ -76,7 +76,7 @@ impl Topic {
     }
 
     pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
-        for call in self.transactions.take_resumed() {
+        for call in self.transactions.take_resumed(&self.path.log) {
             self.handle_call(call, env);
         }
         while let Some(done) = self.path.log.take_compacted_read() {

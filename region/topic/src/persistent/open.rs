@@ -201,6 +201,7 @@ impl Topic {
         self.path.publishing.queue.apply_durability(&self.path.log, env);
         if self.path.publishing.queue.withholds_entries(&self.path.log) {
             self.path.log.withhold_all();
+            self.transactions.await_confirmation(&self.path.log);
         }
         self.checkpointing.init_dedup(&mut self.path, env);
         self.checkpointing.apply_failover(&mut self.path, env);

@@ -1,6 +1,9 @@
 //! Requests for the last message id while the newest entries are open or aborted.
 //!
 //! The id includes the size of the batch, which the topic knows only of its newest entry. For an earlier one it reads the entry.
+//!
+//! With a largest loss of 0, a topic that has just opened withholds even the entries that clients have seen. Requests for its latest
+//! state wait until the standbys have confirmed those again.
 
 use crate::call::TopicCall;
 use crate::log::TopicLog;
@@ -12,16 +15,44 @@ use api::event::ErrorCode;
 use base::Position;
 use entry::EntryView;
 use managed::{Entry, Read, ReadError};
+use txn::participant::Participant;
 
 #[derive(Debug, Default)]
 pub(super) struct LastMessageCalls {
     reading: Option<Position>,
     waiting: Vec<TopicCall>,
+    /// The last entry when the topic opened, if it withheld all entries then.
+    last_at_open: Option<Position>,
 }
 
 impl LastMessageCalls {
+    pub(super) fn await_confirmation(&mut self, last: Position) {
+        self.last_at_open = Some(last);
+    }
+
+    /// Whether the log withholds entries that an earlier owner may have shown.
+    fn is_behind(&self, log: &TopicLog) -> bool {
+        let confirmed = log.txns().as_used().and_then(Participant::confirmed);
+        self.last_at_open.zip(confirmed).is_some_and(|(last, confirmed)| confirmed < last && log.chain().contains(last))
+    }
+
     pub(super) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
-        if !matches!(call, TopicCall::LastMessage { .. } | TopicCall::Admin { op: TopicOp::LastMessageId, .. }) {
+        let wants_id =
+            matches!(call, TopicCall::LastMessage { .. } | TopicCall::Admin { op: TopicOp::LastMessageId, .. });
+        let wants_message = matches!(call, TopicCall::Admin { op: TopicOp::GetKey { .. } | TopicOp::Delayed(_), .. });
+        if (wants_id || wants_message) && self.is_behind(log) {
+            if self.waiting.len() < WAITERS_MAX {
+                self.waiting.push(call);
+            } else {
+                call.reject(
+                    ErrorCode::NotReady,
+                    "the standby regions have not confirmed the log yet; try again",
+                    env.out,
+                );
+            }
+            return None;
+        }
+        if !wants_id {
             return Some(call);
         }
         let Some((position, None)) = log.last_visible() else { return Some(call) };
@@ -57,8 +88,8 @@ impl LastMessageCalls {
         }
     }
 
-    pub(super) fn take_resumed(&mut self) -> Vec<TopicCall> {
-        if self.reading.is_none() { std::mem::take(&mut self.waiting) } else { Vec::new() }
+    pub(super) fn take_resumed(&mut self, log: &TopicLog) -> Vec<TopicCall> {
+        if self.reading.is_none() && !self.is_behind(log) { std::mem::take(&mut self.waiting) } else { Vec::new() }
     }
 
     pub(super) fn reject_all(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
