@@ -209,7 +209,7 @@ fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope
         }
         let links = &path.replication.links;
         return if links.waits_for_operator(region) {
-            !scope.is_catch_up
+            !scope.is_catch_up || links.is_suspended(region)
         } else {
             links.has_sent(region, end, &path.log) && path.replication.passes_barrier(region, progress_at, &path.log)
         };

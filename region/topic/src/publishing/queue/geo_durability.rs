@@ -387,9 +387,8 @@ fn report_overdue(region: RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
 impl Links {
     /// Reports the eligible standbys that lack older messages, for which no receipt waits.
     fn report_incomplete(&self, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        for (region, _) in
-            self.out.iter().filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region))
-        {
+        let active = self.out.iter().filter(|(_, link)| !link.is_suspended);
+        for (region, _) in active.filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region)) {
             let is_eligible =
                 env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region));
             // A standby that is ahead of a restored primary must replace it.

@@ -5,6 +5,7 @@
 
 use crate::log::TopicLog;
 use crate::replication::links::{Links, OutLink};
+use base::RegionName;
 use context::BrokerContext;
 
 impl Links {
@@ -17,12 +18,16 @@ impl Links {
         self.out.values().any(|link| !link.is_suspended) && self.out.values().all(is_done)
     }
 
+    /// Whether the link to a region is suspended. That region had all entries then, and a new one resumes the link.
+    pub fn is_suspended(&self, region: &RegionName) -> bool {
+        self.out.get(region).is_some_and(|link| link.is_suspended)
+    }
+
     /// Whether all other regions are reachable and no link to or from them is active.
     pub fn has_no_active_links(&self, core: &BrokerContext, log: &TopicLog) -> bool {
         self.incoming.is_empty()
             && log.settings().remote_regions.iter().all(|region| {
-                let is_idle = self.out.get(region).is_some_and(|link| link.is_suspended);
-                core.is_region_up(region) && (is_idle || self.declined.contains(region))
+                core.is_region_up(region) && (self.is_suspended(region) || self.declined.contains(region))
             })
     }
 }
