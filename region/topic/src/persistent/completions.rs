@@ -39,6 +39,8 @@ impl Topic {
             (Requester::Progress, Cursor { ctx, result: Ok(()) }) => {
                 replication.copies.0.or_default().receiving.handle_stored(ctx, log, env);
             }
+            // The log is fenced or closed, and the primary sends its progress again on the next link.
+            (Requester::Progress, Cursor { result: Err(_), .. }) => (),
             (Requester::Replay, Read { result, .. }) => {
                 let progress = log.handle_replay_read(result, env);
                 self.handle_replay(progress, env);
