@@ -305,6 +305,9 @@ fn deny(conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) -> (R
             placement::suspended(tenant)
         }
         Ok(()) if env.router.core.directory.namespace(namespace).is_none() => {
+            if env.router.core.emptied.contains(namespace) {
+                return (Refusal::Unavailable, context::primary::Routing::Emptied.reason(namespace, true));
+            }
             return (Refusal::UnknownNamespace, placement::missing(namespace));
         }
         Ok(()) => format!(

@@ -49,7 +49,10 @@ pub(super) fn check_namespace(namespace: &NamespaceName, env: &SessionEnv<'_>) -
     let directory = &env.router.core.directory;
     let routing = env.router.core.consumer_routing(namespace);
     let (refusal, reason) = match routing {
-        _ if directory.namespace(namespace).is_none() => (Refusal::UnknownNamespace, missing(namespace)),
+        // A region on empty disks has not received the namespace yet.
+        _ if directory.namespace(namespace).is_none() && !matches!(routing, Routing::Emptied) => {
+            (Refusal::UnknownNamespace, missing(namespace))
+        }
         _ if directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended) => {
             (Refusal::Unauthorized, suspended(namespace.tenant()))
         }
