@@ -64,6 +64,8 @@ pub enum Bug {
     TransactionsReplicatedInPart,
     /// Automatic failover: a bug in the lease or its use, by its name for `base::seeded`.
     Lease(&'static str),
+    /// Automatic failover: two standbys that are equally complete wait for each other, although both have a ready verdict.
+    StandbysYieldToEachOther,
     /// Write caching: a bug by its name for `base::seeded`, and the kind of run that shows it.
     Caching(&'static str, Kind),
     /// The storage class `object`: a bug by its name for `base::seeded`.
@@ -194,7 +196,8 @@ impl Bug {
         [Self::AcksOvertakeOutput, Self::OriginsUnordered, Self::TransactionsReplicatedInPart];
 
     /// Bugs that are searched for in runs with an automatic failover. `chaos/model` finds those of the protocol itself.
-    pub const LEASE: [Self; 2] = [Self::Lease("LeaseIgnored"), Self::Lease("Lease(MinorityDecides)")];
+    pub const LEASE: [Self; 3] =
+        [Self::Lease("LeaseIgnored"), Self::Lease("Lease(MinorityDecides)"), Self::StandbysYieldToEachOther];
 
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
@@ -259,6 +262,7 @@ impl Bug {
             Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
             Self::Journal(_) => Kind::Object,
             Self::Lease(_) => Kind::Lease,
+            Self::StandbysYieldToEachOther => Kind::System,
             Self::Roles(_) => Kind::Roles,
             Self::Caching(_, kind) => kind,
             _ if CLUSTER.contains(&self) => Kind::Takeover,
@@ -280,6 +284,7 @@ impl Bug {
         let primary = options.geo.primary;
         match self {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
+            Self::StandbysYieldToEachOther => options.regions == 3 && options.nodes == 1,
             // Only these read from a new primary while the former one is cut off.
             Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
             Self::Journal("Journal(CommitIgnoresFence)") => {
@@ -308,6 +313,7 @@ impl Bug {
             | Self::Journal(name)
             | Self::Caching(name, _) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
+            Self::StandbysYieldToEachOther => Some("StandbysYieldToEachOther"),
             Self::OriginsUnordered => Some("OriginsUnordered"),
             Self::TransactionsReplicatedInPart => Some("TransactionsReplicatedInPart"),
             _ => None,

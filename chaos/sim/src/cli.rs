@@ -29,6 +29,8 @@ const CLUSTER_SHARES: [(Kind, u64); 8] = [
     (Kind::Variant(Variant::Repair), 36),
     (Kind::Variant(Variant::Large), 360),
 ];
+/// A campaign has one `system` run per so many runs of another composed kind.
+const SYSTEM_SHARE: u64 = 4;
 /// Cluster seeds between two checks of the time limit.
 const STEP_SEEDS: u64 = 500;
 
@@ -131,7 +133,12 @@ impl Runner<'_> {
         let composed = Kind::all().into_iter().filter(|kind| kind.is_composed());
         let each = args.protocol_seeds.unwrap_or(seeds / 10);
         let slow = [Kind::Roles, Kind::ObjectProtocols, Kind::Memory, Kind::Workload(Workload::MqttShards)];
-        plan.extend(composed.map(|kind| (kind, if slow.contains(&kind) { each / 2 } else { each })));
+        let count_of = |kind| match kind {
+            Kind::System => each / SYSTEM_SHARE,
+            _ if slow.contains(&kind) => each / 2,
+            _ => each,
+        };
+        plan.extend(composed.map(|kind| (kind, count_of(kind))));
         for (kind, count) in plan.into_iter().filter(|(_, count)| *count > 0) {
             has_passed &= self.series(kind, args.range(count));
         }

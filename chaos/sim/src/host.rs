@@ -236,7 +236,7 @@ impl Host {
         bug: Option<Bug>,
         rng: &Rng,
     ) -> Result<Vec<Vec<Output>>, StartError> {
-        let shared = options.nodes > 1;
+        let shared = options.nodes_in(self.region) > 1;
         let setup = self.draw_setup(region, options, bug, rng);
         let mut incarnation = 0;
         if shared {
@@ -301,7 +301,7 @@ impl Host {
 
     fn draw_setup(&self, region: &Region, options: &Options, bug: Option<Bug>, seed: &Rng) -> NodeSetup {
         let plain = NodeSetup { shards: Vec::new(), gateways: None, newest_format: entry::DATA_FORMAT_NEWEST };
-        let Some(scale) = options.scale else { return plain };
+        let Some(scale) = options.scale.filter(|_| !options.is_witness(self.region)) else { return plain };
         let mut rng = seed.fork(&format!("setup {} {}", self.index, self.boot));
         if scale.has_rollbacks && self.node == NodeId(1) && rng.percent(50) {
             return NodeSetup { newest_format: OLDER_FORMAT, ..plain };
@@ -345,7 +345,8 @@ impl Host {
             zone_reads: options.has_zones,
             node: self.node,
             incarnation,
-            shared: options.nodes > 1,
+            shared: options.nodes_in(self.region) > 1,
+            is_witness: options.is_witness(self.region),
             urls: BrokerUrls { plain: Some(url_of(&region.name, self.node)), tls: None },
             http_url: format!("http://{}-{}:8080", region.name, self.node.0),
             kafka_address: options.composition.map(|_| kafka_address(&region.name, self.node, None)),

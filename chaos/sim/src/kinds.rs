@@ -24,6 +24,7 @@ pub enum Kind {
     Roles,
     Zones,
     Mixed,
+    System,
     Memory,
     RoleQuota,
     Caching,
@@ -42,7 +43,7 @@ impl Kind {
         all.extend([Self::Roles, Self::Zones]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
-        all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
+        all.extend([Self::Mixed, Self::System, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
         all.extend([Self::Object, Self::ObjectProtocols, Self::LostData, Self::LostEntries]);
         all
     }
@@ -69,6 +70,7 @@ impl Kind {
             Self::Roles => "roles",
             Self::Zones => "zones",
             Self::Mixed => "mixed",
+            Self::System => "system",
             Self::Memory => "memory",
             Self::RoleQuota => "role-quota",
             Self::Caching => "caching",
@@ -113,6 +115,7 @@ impl Kind {
             Self::Roles => Options::of_roles_seed(seed, pins),
             Self::Zones => Options::of_zones_seed(seed, pins),
             Self::Mixed => Options::of_mixed_seed(seed, pins),
+            Self::System => Options::of_system_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),
             Self::Caching => Options::of_caching_seed(seed),

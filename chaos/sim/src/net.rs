@@ -51,6 +51,11 @@ impl RegionLink {
         !self.cut && now >= self.one_way_cut_until && !self.alive && self.up == [false; 2]
     }
 
+    /// Whether frames get through in both directions, without a stall.
+    pub(crate) fn is_clear(&self, now: Time) -> bool {
+        self.alive && self.up == [true; 2] && self.stalled_until.iter().all(|until| *until <= now)
+    }
+
     /// Makes a connection between two nodes; the sides are told at the given instants.
     pub(crate) fn connect(&mut self, ends: [usize; 2], up_at: [Time; 2]) -> u64 {
         self.conn += 1;

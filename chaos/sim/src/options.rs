@@ -10,6 +10,7 @@ mod primary;
 mod recovery;
 mod roles;
 mod scale;
+mod system;
 mod workload;
 mod zones;
 
@@ -23,6 +24,7 @@ pub use offload::Offload;
 pub use primary::{PrimaryOptions, ProtectionChange};
 pub use recovery::Recovery;
 pub use scale::{Scale, Variant};
+pub use system::Disaster;
 pub use workload::Workload;
 
 use crate::clocks::{Clocks, Drifting};
@@ -415,6 +417,9 @@ impl Options {
         words.extend(self.composition.map(|composition| composition.geography.name()));
         words.extend(self.scale.filter(|scale| scale.shards_max > 1).map(|_| "shards"));
         words.extend(self.offload.map(|offload| if offload.class.is_some() { "object" } else { "offload" }));
+        words.extend((self.sites() > self.regions).then_some("witness"));
+        words.extend(self.is_lossless().then_some("lossless"));
+        words.extend(self.disaster().map(Disaster::name));
         words.extend(self.removes_region().then_some("region-removal"));
         words.extend(self.geo.fault_free.then_some("fault-free"));
         words.join(" ")

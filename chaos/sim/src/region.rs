@@ -60,6 +60,11 @@ fn parse_region(index: usize) -> RegionName {
     RegionName::parse(name_of(index)).unwrap_or_else(|error| panic!("Region: its name is valid: {error}"))
 }
 
+/// The index whose name and number a region gets that replaces another one.
+pub(crate) fn spare_index(options: &Options) -> usize {
+    options.sites()
+}
+
 /// Where clients reach a node or shard.
 pub(crate) fn url_of(region: &RegionName, node: NodeId) -> String {
     format!("{SCHEME}{region}-{}:{}", node.node().0, 6650 + node.shard_index())
@@ -85,7 +90,29 @@ fn tenant_info(allowed_clusters: BTreeSet<RegionName>, role_rate: Option<i32>, o
 impl Region {
     /// A region with metadata for a namespace that lives in all.
     pub(crate) fn new(index: usize, options: &Options, bug: Option<Bug>) -> Self {
-        let mut region = Self {
+        let mut region = Self::empty(index);
+        for site in 0..options.sites() {
+            region.register(&Self::empty(site), site, options);
+        }
+        if !options.is_witness(index) {
+            region.create_records(options, bug);
+            region.create_nodes(index, options);
+        }
+        region
+    }
+
+    /// A region at its first start, in the place of region `index`. It knows only itself.
+    pub(crate) fn replacement(index: usize, options: &Options) -> Self {
+        let mut region = Self::empty(spare_index(options));
+        region.register(&Self::empty(spare_index(options)), index, options);
+        region.create_system_namespace();
+        region.create_nodes(index, options);
+        region
+    }
+
+    /// Without metadata, and with the name and number of this index.
+    fn empty(index: usize) -> Self {
+        Self {
             name: parse_region(index),
             number: RegionId(u8::try_from(index + 1).unwrap_or(1)),
             meta: MetaState::new(),
@@ -93,8 +120,10 @@ impl Region {
             meta_before: VecDeque::new(),
             past: VecDeque::new(),
             changes: Vec::new(),
-        };
-        region.create_records(options, bug);
+        }
+    }
+
+    fn create_nodes(&mut self, index: usize, options: &Options) {
         if options.nodes > 1 {
             for node in (1..=options.nodes_in(index)).map(NodeId) {
                 let record = NodeRecord {
@@ -103,28 +132,36 @@ impl Region {
                     role: options.role_of(node),
                     data_format: options.data_format(),
                     newest_format: Some(entry::DATA_FORMAT_NEWEST),
-                    pulsar_url: url_of(&region.name, node),
-                    http_url: format!("http://{}-{}:8080", region.name, node.0),
-                    kafka_address: options.composition.map(|_| kafka_address(&region.name, node, None)),
+                    pulsar_url: url_of(&self.name, node),
+                    http_url: format!("http://{}-{}:8080", self.name, node.0),
+                    kafka_address: options.composition.map(|_| kafka_address(&self.name, node, None)),
                     ..NodeRecord::default()
                 };
-                region.put(keys::node_key(node), &record);
+                self.put(keys::node_key(node), &record);
             }
         }
-        region
+    }
+
+    /// Stores the cluster record of the region or witness `other`, which is in the place `index`.
+    pub(crate) fn register(&mut self, other: &Self, index: usize, options: &Options) {
+        let urls: Vec<String> = (1..=options.nodes_in(index)).map(|node| url_of(&other.name, NodeId(node))).collect();
+        let hosts: Vec<&str> = urls.iter().filter_map(|url| url.strip_prefix(SCHEME)).collect();
+        let has_url = options.geo.primary.has_primary() && !options.is_witness(index);
+        let data = ClusterData {
+            number: Some(other.number),
+            broker_service_url: has_url.then(|| format!("{SCHEME}{}", hosts.join(","))),
+            witness: options.is_witness(index) && other.name != self.name,
+            ..ClusterData::default()
+        };
+        self.put(keys::cluster_key(&other.name), &data);
+    }
+
+    pub(crate) fn knows(&self, other: &Self) -> bool {
+        self.has_key(&keys::cluster_key(&other.name))
     }
 
     fn create_records(&mut self, options: &Options, bug: Option<Bug>) {
         let all: BTreeSet<RegionName> = (0..options.regions).map(parse_region).collect();
-        for (number, index) in (1..).zip(0..options.regions) {
-            let name = parse_region(index);
-            let urls: Vec<String> = (1..=options.nodes_in(index)).map(|node| url_of(&name, NodeId(node))).collect();
-            let hosts: Vec<&str> = urls.iter().filter_map(|url| url.strip_prefix(SCHEME)).collect();
-            let way = options.geo.primary.has_primary().then(|| format!("{SCHEME}{}", hosts.join(",")));
-            let data =
-                ClusterData { number: Some(RegionId(number)), broker_service_url: way, ..ClusterData::default() };
-            self.put(keys::cluster_key(&name), &data);
-        }
         let (Ok(tenant), Ok(namespace)) =
             (TenantName::parse(NAMESPACE.0), NamespaceName::new(NAMESPACE.0, NAMESPACE.1))
         else {
@@ -166,16 +203,21 @@ impl Region {
             self.put(keys::namespace_key(&other), &record);
             self.put(keys::dynamic_config_key("tenantSharedWindowInBytes"), &bytes);
         }
-        if let (true, Ok(system)) = (options.has_apps(), NamespaceName::new("pulsar", "system")) {
-            // The namespace of the transaction coordinators, which a server creates at its first start.
-            let own = BTreeSet::from([self.name.clone()]);
-            let info = TenantInfo { allowed_clusters: own.clone(), ..TenantInfo::default() };
-            self.put(keys::tenant_key(system.tenant()), &info);
-            let policies = Policies { replication_clusters: own, ..Policies::default() };
-            let record = PolicyRecord { policies, writer: Some(self.name.clone()), ..record };
-            self.put(keys::namespace_key(&system), &record);
+        if options.has_apps() {
+            self.create_system_namespace();
         }
         self.create_primary_record(&namespace, options);
+    }
+
+    /// The namespace of the transaction coordinators, which a server creates at its first start.
+    fn create_system_namespace(&mut self) {
+        let system = NamespaceName::new("pulsar", "system").expect("a valid name");
+        let own = BTreeSet::from([self.name.clone()]);
+        let info = TenantInfo { allowed_clusters: own.clone(), ..TenantInfo::default() };
+        self.put(keys::tenant_key(system.tenant()), &info);
+        let policies = Policies { replication_clusters: own, ..Policies::default() };
+        let record = PolicyRecord { policies, version: 1, writer: Some(self.name.clone()), ..PolicyRecord::default() };
+        self.put(keys::namespace_key(&system), &record);
     }
 
     fn create_primary_record(&mut self, namespace: &NamespaceName, options: &Options) {
@@ -433,12 +475,21 @@ impl Region {
     }
 
     /// While no node runs: leaves what a region has after a start on empty disks, once its peers are registered again.
-    pub(crate) fn wipe(&mut self, namespace: &NamespaceName) {
+    pub(crate) fn wipe(&mut self, index: usize, namespace: &NamespaceName, options: &Options) {
         let kept = [keys::CLUSTERS, keys::TENANTS].into_iter().flat_map(|prefix| self.meta.iter_prefix(prefix));
         let writes = kept.map(|(key, found)| Write::Put { key: key.to_owned(), value: found.value.clone() });
         let writes = writes.chain([context::emptied::mark(namespace)]).collect();
         self.meta = MetaState::new();
         self.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+        self.create_nodes(index, options);
+        if options.has_apps() {
+            self.create_system_namespace();
+        }
+    }
+
+    /// A voter that has lost its ballot does not vote before it hears from a primary again.
+    pub(crate) fn has_ballot(&self) -> bool {
+        self.meta.iter_prefix(keys::BALLOTS).next().is_some()
     }
 
     /// Whether it has noticed that it runs on empty or old disks, and is no exact copy again yet.
@@ -475,7 +526,7 @@ impl Region {
 
 fn auto_failover(options: &Options) -> Option<AutoFailover> {
     let auto = options.geo.primary.auto_failover?;
-    let voters = (0..options.regions).map(parse_region).collect();
+    let voters = (0..options.sites()).map(parse_region).collect();
     let max_loss_s = if auto.is_sync && options.geo.primary.has_copies { Some(0) } else { auto.max_loss_s };
     AutoFailover::start(None, FailoverSettings { timeout_ms: auto.timeout_ms, max_loss_s, voters }, 0).ok()
 }

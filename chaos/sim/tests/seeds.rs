@@ -401,6 +401,7 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::Journal("Journal(CommitIgnoresFence)") => &["J3:"],
         Bug::Journal(_) => &["J2:"],
         Bug::Lease(_) => &["F5:"],
+        Bug::StandbysYieldToEachOther => &["V1:"],
         Bug::Roles("Roles(BrokerStores)") => &["N1:"],
         Bug::Roles(_) => &["N2:"],
         Bug::Caching(_, Kind::Caching) => &["B1:"],

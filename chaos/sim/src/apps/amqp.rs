@@ -57,6 +57,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         tasks.push(app.spawn("AMQP scripts", scripts::run(endpoint.clone())));
     }
     app.join(tasks).await;
+    endpoint.layout.wait_for_late_messages(&app).await;
     if app.percent(20) {
         app.restart_all().await;
     }

@@ -36,7 +36,8 @@ pub(super) async fn run(app: App, layout: Layout) {
         let follower = Subscription { reads_compacted: true, ack_type: AckType::Cumulative, ..subscription("table") };
         app.history().following.insert(follower.key.clone());
         follower.follow(&app, false).await;
-        if app.percent(50) {
+        // A late value is held if its key has a newer one (ADR 0065, section 6).
+        if app.percent(50) && !layout.may_cut() {
             app.history().complete.insert(subscription(AUDIT).key);
             subscription(AUDIT).follow(&app, false).await;
         }
@@ -46,13 +47,18 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.begin_faults().await;
 
     let mut tasks = Vec::new();
-    let uses_txns = app.percent(30);
+    // The model needs the outcome of each transaction, which a client cannot learn if a failover has cut it off.
+    let uses_txns = app.percent(30) && !layout.may_cut();
     for admin in &admins {
         tasks.push(app.spawn(format!("writer-{}", admin.region), write(admin.clone(), keys, uses_txns)));
         tasks.push(app.spawn(format!("lookups-{}", admin.region), look_up_repeatedly(admin.clone(), keys)));
         tasks.push(app.spawn(format!("compactions-{}", admin.region), compact_and_read_repeatedly(admin.clone())));
     }
     app.join(tasks).await;
+    layout.wait_for_late_messages(&app).await;
+    for sent in &mut app.history().messages {
+        sent.may_repeat |= app.operations().may_cut_between(sent.step, u64::MAX);
+    }
     let missing = async || {
         let history = app.history();
         missing_delivery(&history).or_else(|| missing_latest_value(&history))

@@ -27,6 +27,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Connects to the owner of a topic, or to any node if `topic` is empty.
     pub(super) async fn open(app: &App, region: usize, topic: &str) -> Result<Self, Failure> {
+        let region = app.route(region);
         let mailbox = Rc::new(RefCell::new(Mailbox::default()));
         let session = app.shared().sessions;
         app.shared().sessions += 1;

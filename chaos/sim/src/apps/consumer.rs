@@ -170,6 +170,10 @@ impl Consumer {
             };
             let step = frame.stamp.step;
             let wall_ms = frame.stamp.wall_ms;
+            if history.has_one_log {
+                let sent = &mut history.messages[message];
+                sent.may_repeat |= self.app.operations().may_cut_between(sent.step, step);
+            }
             history.received.push(Received { sub: sub.clone(), message, position: at, step, wall_ms });
             deliveries.push(Delivery { message, position: at, batch: is_batch.then_some((index, size)) });
         }

@@ -22,11 +22,13 @@ pub(super) struct TxnClient {
     /// 0 until the discovery.
     coordinators: u64,
     connections: BTreeMap<u64, Connection>,
+    /// The region of those connections.
+    connected_region: usize,
 }
 
 impl TxnClient {
     pub(super) fn new(app: &App, region: usize) -> Self {
-        Self { app: app.clone(), region, coordinators: 0, connections: BTreeMap::new() }
+        Self { app: app.clone(), region, coordinators: 0, connections: BTreeMap::new(), connected_region: region }
     }
 
     pub(super) async fn begin(&mut self, timeout: Time) -> TxnNumber {
@@ -99,6 +101,17 @@ impl TxnClient {
             (TxnAction::Commit, None) | (TxnAction::Abort, Some(ServerError::InvalidTxnStatus)) => Outcome::Committed,
             _ => Outcome::Aborted,
         };
+        // A former primary may have committed it, and then publishes its messages as late ones.
+        let commit_step = self.app.history().txns[txn].commit_step;
+        let is_in_doubt = commit_step.is_some_and(|step| self.app.operations().may_cut_between(step, u64::MAX));
+        // After a move, a region's coordinators learn only of the open transactions (ADR 0065, section 5).
+        let ended_step = self.app.history().txns[txn].reports.first().map(|report| report.step);
+        let has_moved = ended_step.is_some_and(|step| self.app.operations().move_between(step, u64::MAX));
+        let is_forgotten =
+            error == Some(ServerError::TransactionNotFound) && has_moved && self.app.history().has_one_log;
+        if outcome == Outcome::Aborted && (is_in_doubt || is_forgotten) {
+            return outcome;
+        }
         let text = format!("{action:?}: {}", error.map_or("success", |error| error.as_str_name()));
         let report = Report { outcome, step: self.app.step(), text };
         self.app.history().txns[txn].reports.push(report);
@@ -127,6 +140,10 @@ impl TxnClient {
         tc_id: u64,
         build: impl FnOnce(u64) -> C,
     ) -> Result<(Command, Option<ServerError>), Failure> {
+        let region = self.app.route(self.region);
+        if std::mem::replace(&mut self.connected_region, region) != region {
+            self.connections.clear();
+        }
         let mut connection = match self.connections.remove(&tc_id) {
             Some(connection) => connection,
             None => self.connect(tc_id).await?,

@@ -12,7 +12,7 @@ use super::producer::{Draft, Producer};
 use super::rest::TopicAdmin;
 use super::runtime::{App, Effect};
 use crate::check::{missing_delivery, missing_due_message, wrongly_listed};
-use crate::history::apps::{ChangeResult, FAR_OFF_MS, MessageNumber, Received, ScheduleChange};
+use crate::history::apps::{AppHistory, ChangeResult, FAR_OFF_MS, MessageNumber, Received, ScheduleChange};
 use crate::history::{AUDIT, SubKey};
 use crate::queue::{MS, SECOND};
 use admin::Method;
@@ -47,6 +47,8 @@ pub(super) async fn run(app: App, layout: Layout) {
         tasks.push(app.spawn(format!("changes-{}", admin.region), change_repeatedly(admin.clone())));
     }
     app.join(tasks).await;
+    layout.wait_for_late_messages(&app).await;
+    weaken_changes(&app);
     wait_for_messages(&app, app.wall_ms() + NEAR_MS_MAX).await;
     wait_for_listings(&app, &admins).await;
 
@@ -62,6 +64,18 @@ pub(super) async fn run(app: App, layout: Layout) {
         admin.wait_for_no_backlog().await;
     }
     app.wait_for_no_unlisted_ledger().await;
+}
+
+/// A new primary learns of a change like any other region. A late message has its first time again (ADR 0065).
+fn weaken_changes(app: &App) {
+    let operations = app.operations();
+    let AppHistory { changes, messages, .. } = &mut *app.history();
+    for change in changes {
+        change.precedes_failover = operations.failover_between(change.request_step, u64::MAX);
+        if operations.may_cut_between(messages[change.message].step, u64::MAX) {
+            change.result = ChangeResult::Unknown;
+        }
+    }
 }
 
 async fn wait_for_messages(app: &App, due_by_ms: u64) {
@@ -142,7 +156,14 @@ async fn change(admin: &TopicAdmin, chosen: &Received, deliver_at_ms: Option<u64
     let index = app.history().changes.len();
     let request_step = app.step();
     let result = ChangeResult::Unknown;
-    let change = ScheduleChange { region: admin.region, message: *message, deliver_at_ms, request_step, result };
+    let change = ScheduleChange {
+        region: admin.region,
+        message: *message,
+        deliver_at_ms,
+        request_step,
+        result,
+        precedes_failover: false,
+    };
     app.trace(format_args!("{change:?}"));
     app.history().changes.push(change);
     let path = admin.path("/admin/v2", &format!("delayedMessages/{}:{}", position.ledger.0, position.entry.0));

@@ -15,6 +15,7 @@ use client::{Client, DEAD_LETTERS, TOPIC};
 use consumers::{SOCKET_SUBSCRIPTION, STREAM_SUBSCRIPTION, SocketConsumer};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// A subscription that is never read, and so keeps all messages for the readers.
 const RETAINING_SUBSCRIPTION: &str = "retaining";
@@ -23,7 +24,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     let partitions = [0, 0, 2, 3][app.index(4)];
     let client = Client { app: app.clone(), region: 0, nodes: layout.nodes };
     let socket_consumer = SocketConsumer::draw(&client);
-    for region in 0..layout.regions {
+    for region in writable_regions(&app, &layout) {
         if partitions > 0 {
             create(&app, &layout, region, &format!("{TOPIC}/partitions"), &partitions.to_string()).await;
         }
@@ -42,6 +43,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         app.spawn(format!("HTTP producer {producer}"), producers::run(client, producer))
     });
     app.join(producers.collect()).await;
+    layout.wait_for_late_messages(&app).await;
 
     let logs: Vec<String> = match partitions {
         0 => vec![TOPIC.to_owned()],
@@ -57,6 +59,14 @@ pub(super) async fn run(app: App, layout: Layout) {
         app.history().http.processed.entry(SOCKET_SUBSCRIPTION).or_default().extend(dead.values());
     }
     app.history().http.log = Some(log);
+}
+
+/// An exact copy gets its topics and subscriptions from the primary.
+fn writable_regions(app: &App, layout: &Layout) -> Range<usize> {
+    match app.primary() {
+        Some(primary) if layout.options.geo.primary.has_copies => primary..primary + 1,
+        _ => 0..layout.regions,
+    }
 }
 
 /// Creates an admin resource, unless it exists.
@@ -89,7 +99,7 @@ async fn backlog(app: &App, layout: &Layout, logs: &[String]) -> Option<String> 
         return Some("the primary region is moving".to_owned());
     }
     let home = app.region_or(0);
-    for region in (0..layout.regions).filter(|region| *region != home).chain([home]) {
+    for region in writable_regions(app, layout).filter(|region| *region != home).chain([home]) {
         for topic in logs {
             let stats = stats(app, layout, region, topic).await;
             let backlogs = if region == home {

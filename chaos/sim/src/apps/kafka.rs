@@ -62,11 +62,13 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.history().kafka.has_several_writers = context.clusters().len() > 1;
     app.history().kafka.is_protected = context.layout.options.geo.primary.protected;
     app.history().kafka.has_copies = context.layout.options.geo.primary.has_copies;
+    app.history().kafka.is_lossless = context.layout.options.is_lossless();
     Box::pin(set_up(&context)).await;
     let (groups, mut readers) = start_readers(&context);
     app.begin_faults().await;
     app.join(start_writers(&context)).await;
 
+    context.layout.wait_for_late_messages(&app).await;
     failback::fail_back(&context).await;
     context.is_draining.set(true);
     let has_results = app.history().kafka.transformed_topic.is_some();

@@ -1,6 +1,7 @@
 //! Workload that deletes and recreates topics and namespaces, and adds a region to a namespace and removes it again.
 //!
-//! Each task has namespaces of its own, with deduplication and unlimited retention.
+//! Each task has namespaces of its own, with deduplication and unlimited retention. In a `system` run, it instead deletes and recreates
+//! topics of the protected namespace.
 //!
 //! **Out of scope**  Checking (`check::admin`); deletion of replicated topics (`world::recreation`).
 
@@ -12,6 +13,7 @@ use super::rest::{Admin, topic_path};
 use super::runtime::App;
 use crate::history::apps::MessageNumber;
 use crate::history::apps::admin::{ReadAfter, TopicRead};
+use crate::options::NAMESPACE;
 use crate::queue::{MS, SECOND};
 use admin::Method;
 use wire::pulsar::command_subscribe::SubType;
@@ -25,6 +27,9 @@ enum Target {
 
 pub(super) async fn run(app: App, layout: Layout) {
     app.begin_faults().await;
+    if app.history().has_one_log {
+        return Box::pin(recreate_protected_topics(&app, &layout)).await;
+    }
     let tasks = [Target::Topic, Target::Namespace].map(|target| {
         let admin = layout.admin(&app, app.index(layout.regions));
         app.spawn(format!("recreation of a {target:?}"), async move {
@@ -80,6 +85,46 @@ async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
         let rival = has_rival.then(|| app.spawn("rival", keep_creating(admin.clone(), namespace.to_owned())));
         is_certain = delete(admin, &path, namespace).await;
         app.join(Vec::from_iter(rival)).await;
+    }
+}
+
+/// A failover may undo a deletion, so the next round then uses another topic, as it does after a deletion with an unknown outcome.
+async fn recreate_protected_topics(app: &App, layout: &Layout) {
+    let admin = layout.admin(app, 0);
+    let mut kept = Vec::new();
+    for number in (0..).take_while(|_| !app.is_healed()) {
+        let topic = format!("persistent://{}/{}/recreated-{number}", NAMESPACE.0, NAMESPACE.1);
+        let subscription = Subscription::new(0, &topic, "reader", SubType::Exclusive);
+        let mut since = app.step();
+        loop {
+            retry(app, async || subscription.subscribe(app).await).await;
+            let expected = publish_some(app, &mut Producer::new(app, 0, &topic, "writer")).await;
+            let found = retry(app, async || subscription.subscribe(app).await?.read_to_end().await).await;
+            if app.operations().failover_between(since, app.step()) {
+                break;
+            }
+            let read = TopicRead { after: ReadAfter::Recreation, topic: topic.clone(), expected, found };
+            app.history().admin.topic_reads.push(read.clone());
+            app.pause(2 * SECOND).await;
+            if app.is_healed() || app.percent(20) {
+                kept.push((since, subscription, read));
+                break;
+            }
+            since = app.step();
+            let response = admin.request(Method::Delete, &format!("{}?force=true", topic_path(&topic)), "").await;
+            if !response.is_ok_and(|response| response.status < 300) {
+                break;
+            }
+        }
+    }
+
+    // Later primaries have the last generation of each topic.
+    layout.wait_for_late_messages(app).await;
+    for (since, subscription, read) in kept {
+        let found = retry(app, async || subscription.subscribe(app).await?.read_to_end().await).await;
+        if !app.operations().may_cut_between(since, u64::MAX) {
+            app.history().admin.topic_reads.push(TopicRead { found, ..read });
+        }
     }
 }
 

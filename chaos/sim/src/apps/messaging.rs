@@ -42,6 +42,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         app.set_status(failure);
     }
     app.join(producers).await;
+    layout.wait_for_late_messages(&app).await;
     app.wait_for(async || missing_delivery(&app.history())).await;
     for admin in layout.admins(&app) {
         admin.wait_for_no_backlog().await;
@@ -65,10 +66,10 @@ async fn produce(app: App, mut producer: Producer) {
 /// Pauses a topic's owner, publishes through its successor, and requests the last message id on a connection to the former owner.
 async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
     app.pause(layout.options.faults_for / 8).await;
-    let region = app.region_or(0);
+    let region = if app.history().has_one_log { 0 } else { app.region_or(0) };
     let topic = &layout.topics[0];
     let mut reader = Subscription::reader(region, topic, "observer").subscribe(app).await?;
-    app.pause_owner(region, topic);
+    app.pause_owner(app.route(region), topic);
     // A producer whose lookup reaches the paused node waits for it, so several start one after another.
     let is_published = Rc::new(Cell::new(false));
     let mut producers = Vec::new();
@@ -86,6 +87,6 @@ async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
     let mut last = response?;
     // The checkers compare the id with the deliveries of a subscription that gets everything.
     AUDIT.clone_into(&mut last.sub.name);
-    app.history().last_ids.push(last);
+    app.history().last_ids.extend((!layout.may_cut()).then_some(last));
     Ok(())
 }

@@ -12,6 +12,7 @@ mod connection;
 mod consumer;
 mod coordinator;
 mod delays;
+mod drills;
 mod http;
 mod kafka;
 mod lifecycle;
@@ -25,14 +26,20 @@ mod runtime;
 mod socket;
 mod transactions;
 
-pub(crate) use runtime::{App, Effect, Runtime, Stage};
+pub(crate) use drills::is_ready;
+pub(crate) use runtime::{App, Drill, Effect, Runtime, Stage};
 
-use crate::history::apps::OPERATOR;
+use crate::history::apps::{DRILLS, OPERATOR};
 use crate::options::{Geography, NAMESPACE, Options, Workload};
+use crate::region::name_of;
 use base::Rng;
 use producer::{Draft, Producer};
 use rest::{Admin, TopicAdmin};
 use std::rc::Rc;
+
+/// The workloads that use [`Layout::topics`].
+const PULSAR_WORKLOADS: [Workload; 4] =
+    [Workload::Pulsar, Workload::Transactions, Workload::Compaction, Workload::Delays];
 
 /// What a workload knows about its run.
 #[derive(Clone)]
@@ -80,6 +87,18 @@ impl Layout {
         self.places().map(admin).collect()
     }
 
+    /// Whether an election may cut off entries that a client has seen, such as the one that a last message ID names.
+    fn may_cut(&self) -> bool {
+        self.options.disaster().is_some() && !self.options.is_lossless()
+    }
+
+    /// After the faults of a run with elections, waits until the former primaries have rejoined.
+    async fn wait_for_late_messages(&self, app: &App) {
+        if self.options.disaster().is_some() {
+            drills::wait_for_standbys(app, self).await;
+        }
+    }
+
     /// Publishes an ordinary message to each topic in each region.
     async fn publish_everywhere(&self, app: &App, name: &str) {
         for (region, topic) in self.places() {
@@ -90,7 +109,13 @@ impl Layout {
     }
 }
 
-async fn run(workload: Workload, app: App, layout: Layout) {
+async fn run(workload: Workload, app: App, mut layout: Layout) {
+    // The clients of the other protocols follow the primary in any run.
+    let has_pulsar_clients = PULSAR_WORKLOADS.contains(&workload) || workload == Workload::Lifecycle;
+    if has_pulsar_clients && layout.options.disaster().is_some() {
+        app.history().has_one_log = true;
+        layout.regions = 1;
+    }
     match workload {
         Workload::Pulsar => messaging::run(app, layout).await,
         Workload::Lifecycle => lifecycle::run(app, layout).await,
@@ -124,16 +149,22 @@ pub(crate) fn start(options: &Options, is_traced: bool) -> Option<Runtime> {
     }
     let mut runtime = Runtime::new(Rng::new(options.seed).fork("applications"), is_traced);
     runtime.app.shared().limits_memory = options.limits_memory();
+    runtime.app.shared().region_names = (0..options.regions).map(name_of).collect();
+    runtime.app.operations().has_copies = options.geo.primary.has_copies;
+    runtime.app.operations().is_lossless = options.is_lossless();
     runtime.stops_finished = options.composition.is_some();
     for workload in options.workloads.iter().copied() {
         let layout = Layout::new(options, topics_of(workload, options));
         runtime.add_workload(workload.name(), async move |app| run(workload, app, layout).await);
     }
     if options.composition.is_some_and(|composition| composition.operator_actions > 0) {
-        let of_pulsar = [Workload::Pulsar, Workload::Transactions, Workload::Compaction, Workload::Delays];
-        let running = of_pulsar.into_iter().filter(|workload| options.runs(*workload));
+        let running = PULSAR_WORKLOADS.into_iter().filter(|workload| options.runs(*workload));
         let layout = Layout::new(options, running.flat_map(|workload| topics_of(workload, options)).collect());
         runtime.add_workload(OPERATOR, async move |app| operator::run(app, layout).await);
+    }
+    if let Some(disaster) = options.disaster() {
+        let layout = Layout::new(options, Vec::new());
+        runtime.add_workload(DRILLS, async move |app| Box::pin(drills::run(app, layout, disaster)).await);
     }
     // The nemesis plans its faults before these connections exist.
     let app = runtime.app.clone();

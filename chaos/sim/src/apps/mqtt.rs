@@ -65,6 +65,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         app.pause(pause_max).await;
     }
     app.join(tasks).await;
+    layout.wait_for_late_messages(&app).await;
 
     app.wait_for(async || missing_mqtt_message(&app.history().mqtt, &app.operations())).await;
     if app.percent(30) {

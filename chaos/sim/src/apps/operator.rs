@@ -38,6 +38,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.join(tasks).await;
     app.wait_for_healing().await;
 
+    forget_destroyed(&app);
     policies::record_and_remove(&app, &layout).await;
     let undone_split = async || {
         let mut boundaries = Vec::new();
@@ -50,6 +51,18 @@ pub(super) async fn run(app: App, layout: Layout) {
         check_splits(&app.history()).pop()
     };
     app.wait_for(undone_split).await;
+}
+
+/// A region that loses its disks loses its bundles, and the policies that it has not replicated yet.
+fn forget_destroyed(app: &App) {
+    let operations = app.operations();
+    let admin = &mut app.history().admin;
+    admin.splits.retain(|split| !operations.is_destroyed_after(split.region, 0));
+    for write in
+        admin.policy_writes.iter_mut().filter(|write| operations.is_destroyed_after(write.region, write.request_step))
+    {
+        write.confirmed_step = None;
+    }
 }
 
 fn namespace_path() -> String {

@@ -81,6 +81,7 @@ impl Producer {
             region: self.region,
             topic: self.topic.clone(),
             producer: self.name.clone(),
+            first_of_entry: messages.start,
             txn,
             key: draft.key.clone(),
             is_tombstone: draft.is_tombstone,
@@ -167,7 +168,8 @@ impl Producer {
     }
 
     async fn connect(&mut self) -> Result<Connection, Failure> {
-        if let Some(primary) = self.app.primary().filter(|primary| self.follows_primary && *primary != self.region) {
+        let records_moves = self.follows_primary && !self.app.history().has_one_log;
+        if let Some(primary) = self.app.primary().filter(|primary| records_moves && *primary != self.region) {
             self.move_to(primary);
         }
         let mut connection = Connection::open(&self.app, self.region, &self.topic).await?;

@@ -38,7 +38,7 @@ impl Admin {
     /// Sends a request to any node, and follows redirects.
     pub(super) async fn request(&self, method: Method, target: &str, body: &str) -> Result<Response, Failure> {
         let app = &self.app;
-        let region = self.region;
+        let region = app.route(self.region);
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let mut node = app.range(1, self.nodes);
         for _ in 0..=REDIRECTS_MAX {

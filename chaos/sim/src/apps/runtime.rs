@@ -23,6 +23,15 @@ use std::task::{Context, Poll, Waker};
 /// Interval at which [`App::wait_for`] evaluates its condition.
 const CHECK_INTERVAL: Time = 500 * MS;
 
+/// A fault that begins only while a standby has a ready verdict, and nothing else has failed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Drill {
+    /// The primary is cut off, paused or down for longer than an election may take.
+    IsolatePrimary,
+    /// A region stops, and loses its disks.
+    Destroy { region: usize },
+}
+
 /// What the applications ask of the world.
 pub(crate) enum Effect {
     /// Sessions are numbered in the order of this effect, and are the run's only clients.
@@ -62,6 +71,20 @@ pub(crate) enum Effect {
     },
     /// Replaces the primary region without its help.
     Failover,
+    /// Sets [`Shared::drill_ends_at`] if the drill begins.
+    Drill(Drill),
+    /// Copies the disks of a region, if it is running.
+    Snapshot {
+        region: usize,
+    },
+    /// Starts a destroyed region under its name, on that copy or else on empty disks.
+    Rebuild {
+        region: usize,
+    },
+    /// Starts a region with a new name in the place of a destroyed one, and registers it with all voters.
+    Replace {
+        region: usize,
+    },
     /// Crashes and restarts one node.
     Crash {
         region: usize,
@@ -102,6 +125,13 @@ pub(crate) struct Shared {
     pub(crate) primary: Option<usize>,
     /// The new primary, from a protected namespace's first failover until the two regions are connected.
     pub(crate) taken_over_by: Option<usize>,
+    pub(crate) region_names: Vec<&'static str>,
+    /// A new region whose addresses the operator has not given to the clients yet.
+    pub(crate) unannounced_region: Option<usize>,
+    /// The clients must go on working after the planned faults.
+    pub(crate) has_drills: bool,
+    /// When the election of a drill that has just begun is overdue.
+    pub(crate) drill_ends_at: Option<Time>,
     /// When a Kafka transaction was last committed.
     pub(crate) committed_at: Option<Time>,
     /// Workloads that have not finished their setup, that have not ended, and that wait for a restart of all nodes.
@@ -194,6 +224,15 @@ impl App {
     /// The region to connect to: the primary, if there is one.
     pub(super) fn region_or(&self, default: usize) -> usize {
         self.primary().unwrap_or(default)
+    }
+
+    /// The region that serves what this workload addresses to `region`.
+    pub(super) fn route(&self, region: usize) -> usize {
+        if self.history().has_one_log { self.region_or(region) } else { region }
+    }
+
+    pub(super) fn name_of(&self, region: usize) -> &'static str {
+        self.shared().region_names[region]
     }
 
     pub(super) fn now(&self) -> Time {
@@ -360,6 +399,10 @@ impl Runtime {
     pub(super) fn new(rng: Rng, is_traced: bool) -> Self {
         let shared = Shared {
             taken_over_by: None,
+            region_names: Vec::new(),
+            unannounced_region: None,
+            has_drills: false,
+            drill_ends_at: None,
             committed_at: None,
             now: 0,
             step: 0,

@@ -4,9 +4,7 @@ pub(crate) use crate::tcp::Protocol;
 
 use super::connection::Failure;
 use super::runtime::{App, Effect};
-use crate::options::REGIONS_MAX;
-use crate::queue::Time;
-use crate::region::name_of;
+use crate::queue::{MS, Time};
 use crate::tcp::{SharedStream, TcpStream};
 use bytes::{Bytes, BytesMut};
 use std::cell::RefCell;
@@ -21,13 +19,18 @@ pub(super) struct Socket {
 impl Socket {
     /// Fails if the node is down. A paused node accepts the connection, and then does not respond.
     pub(super) async fn connect(app: &App, region: usize, node: u64, protocol: Protocol) -> Result<Self, Failure> {
+        if app.shared().unannounced_region == Some(region) {
+            app.sleep(MS).await;
+            return Err(format!("the client has no address of region {region} yet"));
+        }
         Self::open(app, region, node, protocol as u16).await
     }
 
     /// Connects to an address that a node has advertised.
     pub(super) async fn connect_to(app: &App, host: &str, port: u16) -> Result<Self, Failure> {
         let resolved = host.rsplit_once('-').and_then(|(name, node)| {
-            Some(((0..REGIONS_MAX).find(|region| name_of(*region) == name)?, node.parse().ok()?))
+            let region = app.shared().region_names.iter().position(|known| *known == name)?;
+            Some((region, node.parse().ok()?))
         });
         let (region, node) = resolved.ok_or_else(|| format!("unknown host {host}"))?;
         Self::open(app, region, node, port).await
@@ -38,7 +41,9 @@ impl Socket {
         app.emit(Effect::Connect(Rc::clone(&stream)));
         let socket = Self { app: app.clone(), stream };
         let is_accepted = app.until(Time::MAX, || socket.stream.borrow().is_accepted).await == Some(true);
-        is_accepted.then_some(socket).ok_or_else(|| format!("{}-{node}:{port} refuses connections", name_of(region)))
+        is_accepted
+            .then_some(socket)
+            .ok_or_else(|| format!("{}-{node}:{port} refuses connections", app.name_of(region)))
     }
 
     /// Never blocks. A broken connection shows in [`Self::receive`].

@@ -13,7 +13,7 @@ use super::producer::{Draft, Producer};
 use super::runtime::App;
 use crate::check::{missing_delivery, unconsumed_input};
 use crate::history::AUDIT;
-use crate::history::apps::{Outcome, TxnNumber};
+use crate::history::apps::{FINAL_READER, Outcome, TxnNumber};
 use crate::queue::{MS, SECOND, Time};
 use std::collections::{BTreeSet, VecDeque};
 use wire::pulsar::TxnAction;
@@ -31,7 +31,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         let shared = Subscription::new(region, topic, "shared", sub_type);
         app.history().complete.extend([audit.key.clone(), shared.key.clone()]);
         app.history().ordered.insert(audit.key.clone());
-        audit.follow(&app, true).await;
+        audit.follow(&app, !layout.may_cut()).await;
         shared.follow(&app, false).await;
     }
     let input = input_subscription(&app, &layout);
@@ -51,6 +51,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         }
     }
     app.join(producers).await;
+    layout.wait_for_late_messages(&app).await;
     layout.publish_everywhere(&app, "after-faults").await;
     settle(&app, &layout).await;
 
@@ -58,7 +59,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     repeat_ends(&app, &layout).await;
     layout.publish_everywhere(&app, "after-restart").await;
     for (region, topic) in layout.places() {
-        let reader = Subscription::reader(region, topic, "reader");
+        let reader = Subscription::reader(region, topic, FINAL_READER);
         app.history().complete.extend(layout.keeps_all.then(|| reader.key.clone()));
         reader.follow(&app, false).await;
     }
@@ -170,9 +171,24 @@ impl Worker {
         let acknowledged = acknowledge.await;
         let is_complete = acknowledged.is_ok() && self.publish_in(txn).await;
         // As in Pulsar, an abort redelivers the messages of individual acknowledgements only.
-        let is_stuck = self.end(txn, is_complete).await == Outcome::Aborted && is_cumulative;
+        let outcome = self.end(txn, is_complete).await;
+        let is_stuck = outcome == Outcome::Aborted && is_cumulative;
+        if outcome == Outcome::Committed {
+            self.supersede_earlier(txn);
+        }
         acknowledged?;
         if is_stuck { Err(format!("transaction {txn} was aborted")) } else { Ok(()) }
+    }
+
+    /// Marks the transactions that have consumed the same input before a failover, which may have cut them off.
+    fn supersede_earlier(&self, txn: TxnNumber) {
+        let step = self.app.step();
+        let mut history = self.app.history();
+        let consumed = history.txns[txn].consumed.clone();
+        for earlier in &mut history.txns[..txn] {
+            let may_be_cut = earlier.commit_step.is_some_and(|from| self.app.operations().may_cut_between(from, step));
+            earlier.is_superseded |= may_be_cut && earlier.consumed.iter().any(|input| consumed.contains(input));
+        }
     }
 
     async fn begin(&mut self) -> TxnNumber {

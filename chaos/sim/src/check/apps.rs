@@ -28,17 +28,17 @@ pub(crate) use mqtt::missing_mqtt_message;
 pub(crate) use transactions::unconsumed_input;
 
 use super::{PER_CHECK_MAX, Violation, ViolationKind};
-use crate::history::apps::{AppHistory, OPERATOR};
+use crate::history::apps::{AppHistory, DRILLS, OPERATOR};
 use crate::history::operations::Operations;
 
 /// Runs every checker; those of other protocols find their part of the history empty.
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
-    http::check(&history.http, found);
+    http::check(&history.http, operations, found);
     amqp::check(history, operations, found);
     check_apps(history, found);
     mqtt::check(history, operations, found);
     kafka::check(&history.kafka, operations.has_failover(), operations.moves(), found);
-    if history.is_finished && history.confirmed == 0 && history.name != OPERATOR {
+    if history.is_finished && history.confirmed == 0 && ![OPERATOR, DRILLS].contains(&history.name) {
         let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
         found.push(Violation::new(ViolationKind::Liveness, text));
     }
@@ -49,6 +49,7 @@ fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
     let checks: [(ViolationKind, Check); _] = [
         (ViolationKind::Phantom, |history| history.invalid.clone()),
         (ViolationKind::Position, deliveries::check_positions),
+        (ViolationKind::Position, deliveries::check_one_log),
         (ViolationKind::DeliveryOrder, deliveries::check_order),
         (ViolationKind::Lost, |history| Vec::from_iter(missing_delivery(history).filter(|_| history.is_finished))),
         (ViolationKind::Lost, losses::check),
@@ -56,6 +57,7 @@ fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
         (ViolationKind::Isolation, transactions::check_last_ids),
         (ViolationKind::Outcome, transactions::check_outcomes),
         (ViolationKind::Duplicate, transactions::check_exactly_once),
+        (ViolationKind::Duplicate, transactions::check_final_results),
         (ViolationKind::LatestValue, keys::check_lookups),
         (ViolationKind::LatestValue, keys::check_tables),
         (ViolationKind::DeliveryTime, delays::check_times),

@@ -91,6 +91,8 @@ pub enum ViolationKind {
     Admin,
     /// An election reset a link.
     Gateway,
+    /// A ready verdict was not followed by an election.
+    Verdict,
     /// A client got an error from which real clients do not recover.
     FatalError,
     /// The simulation did not become quiescent in time.
@@ -127,7 +129,8 @@ pub fn check(history: &History) -> Vec<Violation> {
     let offload = history.offload.violation.iter().map(|text| Violation::new(ViolationKind::Offload, text));
     let bookie = history.scale.bookie_violations.iter().map(|text| Violation::new(ViolationKind::Bookie, text));
     let gateway = history.scale.gateway_violation.iter().map(|text| Violation::new(ViolationKind::Gateway, text));
-    let fatal: Vec<Violation> = offload.chain(bookie).chain(gateway).collect();
+    let verdict = history.scale.verdict_violation.iter().map(|text| Violation::new(ViolationKind::Verdict, text));
+    let fatal: Vec<Violation> = offload.chain(bookie).chain(gateway).chain(verdict).collect();
     if !fatal.is_empty() {
         return fatal;
     }

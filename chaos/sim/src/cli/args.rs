@@ -2,7 +2,7 @@
 
 use crate::bugs::Bug;
 use crate::kinds::Kind;
-use crate::options::{Geography, Options, Pins, ProtectionChange, REGIONS_MAX, Topology, Workload};
+use crate::options::{Disaster, Geography, Options, Pins, ProtectionChange, REGIONS_MAX, Topology, Workload};
 use std::ops::Range;
 use std::str::FromStr;
 
@@ -42,14 +42,16 @@ Options that pin the shape of a composed run (`geo` takes the first two):
   --fault-free        no faults except moves of the primary region
   --no-operator       no operator actions
   --strict            also fail on the known faults that the manual describes
-  --with A,B          the workloads of a `mixed` run
+  --with A,B          the workloads of a `mixed` or `system` run
+  --lossless          the largest loss of a `system` run is 0
+  --disaster outage|empty-disks|old-disks|replacement
 
 Options of `campaign`:
   --seeds N            runs with one-node regions, and ledgers [default: 100]
   --geo-seeds G        runs with three regions [default: N/4]
   --cluster-seeds C    runs with three-node regions [default: N/4]
   --cluster-minutes M  time limit of those runs
-  --protocol-seeds P   runs of each composed kind; half as many of the slowest four [default: N/10]
+  --protocol-seeds P   runs of each composed kind; fewer of the slowest ones [default: N/10]
 ";
 
 pub(super) fn help() -> String {
@@ -142,6 +144,8 @@ impl Args {
             "--fault-free" => pins.is_fault_free = true,
             "--no-operator" => pins.has_no_operator = true,
             "--strict" => pins.is_strict = true,
+            "--lossless" => pins.is_lossless = true,
+            "--disaster" => pins.disaster = Some(choice(value, Disaster::ALL, Disaster::name)?),
             "--with" => {
                 let workloads = value.split(',').map(|name| choice(name, Workload::ALL, Workload::name));
                 pins.workloads = Some(workloads.collect::<Result<_, _>>()?);
@@ -215,7 +219,9 @@ fn applies(flag: &str, command: &str) -> bool {
     match (command, flag.split(' ').next().unwrap_or(flag)) {
         ("ledger", _) | ("catch", "--replay") => false,
         ("bugs", name) => name == "--bug",
-        ("campaign" | "catch" | "mixed", _)
+        (_, "--lossless" | "--disaster") => matches!(command, "campaign" | "catch" | "system"),
+        ("system", "--geography") => false,
+        ("campaign" | "catch" | "mixed" | "system", _)
         | ("geo", "--regions")
         | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--shape")
         | (_, "--copies" | "--convert" | "--unprotect" | "--wipes") => true,

@@ -15,6 +15,10 @@ use std::collections::BTreeSet;
 
 /// The name of the operator's history, which has no messages.
 pub const OPERATOR: &str = "operator";
+/// The same for the operator who tests failovers.
+pub const DRILLS: &str = "drills";
+/// The reader that gets the whole log at the end of the workload `transactions`.
+pub const FINAL_READER: &str = "reader";
 /// The least delay of a message that is not due until the clocks are advanced.
 pub const FAR_OFF_MS: u64 = 3_600_000;
 
@@ -29,6 +33,8 @@ pub struct Published {
     pub region: usize,
     pub topic: String,
     pub producer: String,
+    /// The first message of its batch.
+    pub first_of_entry: MessageNumber,
     pub txn: Option<TxnNumber>,
     pub key: Option<String>,
     pub is_tombstone: bool,
@@ -37,7 +43,7 @@ pub struct Published {
     /// When it was first sent.
     pub step: u64,
     pub receipt: Option<Receipt>,
-    /// It was sent again to another region around a failover, so both may have stored it.
+    /// It was sent again to another region around a failover, so both may have stored it. Or it may be a late message.
     pub may_repeat: bool,
 }
 
@@ -94,6 +100,8 @@ pub struct Transaction {
     /// When a client first requested its commit.
     pub commit_step: Option<u64>,
     pub reports: Vec<Report>,
+    /// After a failover that may have cut it off, another transaction has consumed its input. Its messages are then held.
+    pub is_superseded: bool,
 }
 
 /// A definite response to END_TXN.
@@ -147,6 +155,8 @@ pub struct ScheduleChange {
     pub deliver_at_ms: Option<u64>,
     pub request_step: u64,
     pub result: ChangeResult,
+    /// Another primary may have served the subscription before it had learned of the change.
+    pub precedes_failover: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,6 +177,8 @@ pub struct AppHistory {
     pub amqp: amqp::AmqpHistory,
     /// The workload's name.
     pub name: &'static str,
+    /// Its topics have exact copies. Its clients follow the primary, and record everything under region 0.
+    pub has_one_log: bool,
     /// Messages whose publication the server has confirmed, in any protocol.
     pub confirmed: u64,
     pub access: access::AccessHistory,
@@ -203,7 +215,8 @@ pub struct AppHistory {
 impl AppHistory {
     /// Whether consumers must get a message: it has a receipt, and its transaction, if any, was reported as committed.
     pub fn is_visible(&self, message: &Published) -> bool {
-        message.receipt.is_some() && message.txn.is_none_or(|txn| self.txns[txn].outcome() == Some(Outcome::Committed))
+        let is_committed = |txn: &Transaction| txn.outcome() == Some(Outcome::Committed) && !txn.is_superseded;
+        message.receipt.is_some() && message.txn.is_none_or(|txn| is_committed(&self.txns[txn]))
     }
 
     /// The messages of a topic, in all regions.

@@ -11,6 +11,8 @@ pub enum Action {
     Failover { to: usize },
     /// A region is removed from the namespace's replication; the action ends when it is added again.
     RemoveRegion { region: usize },
+    /// A region stops and loses its disks. It is rebuilt or replaced later.
+    Destroy { region: usize },
     /// A node is paused for longer than its lease.
     Pause { region: usize },
     /// Any other admin request, with its method and path.
@@ -42,6 +44,10 @@ pub struct Operations {
     pub list: Vec<Operation>,
     /// When a node was first crashed, paused, slowed or cut off.
     pub first_node_fault_step: Option<u64>,
+    /// The standbys are exact copies.
+    pub has_copies: bool,
+    /// Every failover is an election that loses nothing that a client has seen.
+    pub is_lossless: bool,
 }
 
 impl Action {
@@ -80,6 +86,16 @@ impl Operations {
 
     pub fn failover_between(&self, from_step: u64, to_step: u64) -> bool {
         self.between(from_step, to_step).any(Action::is_failover)
+    }
+
+    /// Whether a failover in these steps may have cut off messages or outcomes that a client has seen (ADR 0065, section 6).
+    pub fn may_cut_between(&self, from_step: u64, to_step: u64) -> bool {
+        self.has_copies && !self.is_lossless && self.failover_between(from_step, to_step)
+    }
+
+    /// Whether a region has lost its disks since a step.
+    pub fn is_destroyed_after(&self, region: usize, step: u64) -> bool {
+        self.between(step, u64::MAX).any(|action| *action == Action::Destroy { region })
     }
 
     /// The target of each move of the primary, and the step in which it began.

@@ -46,6 +46,10 @@ pub enum Path {
     AbsentJournalMerged,
     /// A log had ledgers of both storage classes.
     ClassChanged,
+    /// A primary with a ready verdict failed, and its successor was elected in time.
+    PromisedElection,
+    /// A region was removed, and another one added.
+    RegionReplaced,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -55,4 +59,6 @@ pub struct ScaleHistory {
     pub bookie_violations: Vec<String>,
     /// The first violation of a rule in `world::gateways`.
     pub gateway_violation: Option<String>,
+    /// The violation of the rule in `world::verdicts`.
+    pub verdict_violation: Option<String>,
 }

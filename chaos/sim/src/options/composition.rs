@@ -1,6 +1,6 @@
 //! Options of composed runs: one or several workloads, on regions whose shape the seed draws.
 
-use super::{GeoOptions, Offload, Options, PrimaryOptions, Scale, Topology, Variant, Workload};
+use super::{Disaster, GeoOptions, Offload, Options, PrimaryOptions, Scale, Topology, Variant, Workload};
 use crate::queue::SECOND;
 use base::Rng;
 
@@ -64,6 +64,9 @@ pub struct Pins {
     pub is_fault_free: bool,
     pub has_no_operator: bool,
     pub is_strict: bool,
+    /// These two apply to `system` runs.
+    pub is_lossless: bool,
+    pub disaster: Option<Disaster>,
 }
 
 /// What only a composed run has.

@@ -1,6 +1,6 @@
 //! Options for namespaces with a primary region, and for its switchovers and failovers.
 
-use super::{GeoOptions, Options, Workload};
+use super::{Disaster, GeoOptions, Options, Workload};
 use crate::queue::{MS, SECOND};
 use base::Rng;
 
@@ -37,7 +37,7 @@ pub enum ProtectionChange {
     Unprotect,
 }
 
-/// An automatic failover whose voters are the regions.
+/// An automatic failover whose voters are the regions, and perhaps a witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AutoFailoverOptions {
     pub timeout_ms: u64,
@@ -45,12 +45,15 @@ pub struct AutoFailoverOptions {
     pub is_sync: bool,
     /// Times that the current primary, or a standby, is cut off, paused or down.
     pub isolations: u64,
+    pub has_witness: bool,
+    /// Only composed runs have one.
+    pub disaster: Option<Disaster>,
 }
 
 impl PrimaryOptions {
     /// Whether the namespace has a primary region at all.
     pub fn has_primary(&self) -> bool {
-        self.switchovers + self.failovers > 0
+        self.switchovers + self.failovers > 0 || self.auto_failover.is_some()
     }
 }
 
@@ -101,15 +104,21 @@ impl Options {
             max_loss_s: rng.percent(30).then_some(1),
             is_sync: rng.percent(40),
             isolations: rng.range(1, 3),
+            has_witness: false,
+            disaster: None,
         };
         let geo = &mut options.geo;
         geo.primary.failovers = 0;
         geo.primary.auto_failover = Some(auto);
         geo.fault_free = false;
         geo.loses_region |= auto.is_sync;
-        // The lease's assumption about clocks.
-        options.clocks.iter_mut().for_each(|clocks| clocks.mono.0 = clocks.mono.0.clamp(-50_000, 50_000));
+        options.limit_clock_drift();
         Self { faults_for: options.faults_for + 10 * SECOND, messages: 2 * options.messages, ..options }
+    }
+
+    /// The lease's assumption about clocks.
+    pub(super) fn limit_clock_drift(&mut self) {
+        self.clocks.iter_mut().for_each(|clocks| clocks.mono.0 = clocks.mono.0.clamp(-50_000, 50_000));
     }
 
     /// These options of a protected namespace, with exact copies and a region that loses its disks and returns.

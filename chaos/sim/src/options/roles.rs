@@ -29,7 +29,7 @@ impl Options {
             return self;
         }
         let nodes = STORAGE_NODES + BROKERS;
-        let hosts = (0..self.regions).flat_map(|_| 0..nodes).count();
+        let hosts = (0..self.sites()).flat_map(|_| 0..nodes).count();
         let clocks: Vec<Clocks> = self.clocks.iter().copied().cycle().take(hosts).collect();
         let scale = self.scale.map(|scale| Scale { first_region_nodes: nodes, has_rollbacks: false, ..scale });
         Self { has_roles: true, nodes, clocks, scale, ..self }

@@ -100,6 +100,9 @@ impl Options {
     }
 
     pub(crate) fn nodes_in(&self, region: usize) -> u64 {
+        if self.is_witness(region) {
+            return 1;
+        }
         self.scale.filter(|_| region == 0).map_or(self.nodes, |scale| scale.first_region_nodes)
     }
 
@@ -110,7 +113,9 @@ impl Options {
 
     /// The configured number of gateways.
     pub(crate) fn gateways_in(&self, region: usize) -> Option<u8> {
-        self.scale.filter(|_| self.nodes > 1).map(|scale| if region == 0 { scale.gateways.0 } else { scale.gateways.1 })
+        self.scale
+            .filter(|_| self.nodes_in(region) > 1)
+            .map(|scale| if region == 0 { scale.gateways.0 } else { scale.gateways.1 })
     }
 
     /// The lanes of a region while all its nodes know lanes.

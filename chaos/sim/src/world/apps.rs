@@ -30,6 +30,10 @@ impl Apps {
         self.runtime.as_ref().is_none_or(|runtime| runtime.app.shared().stage > Stage::Setup)
     }
 
+    pub(super) fn has_drills(&self) -> bool {
+        self.app().is_some_and(|app| app.shared().has_drills)
+    }
+
     pub(super) fn is_finished(&self) -> bool {
         self.runtime.as_ref().is_none_or(Runtime::is_finished)
     }
@@ -111,6 +115,11 @@ fn execute(world: &mut World, effect: Effect) {
                 world.on_fault(Fault::Kill { client });
             }
         }
+        Effect::PauseOwner { .. } | Effect::Crash { .. } if world.awaits_drills() => (),
+        Effect::Drill(drill) => world.begin_drill(drill),
+        Effect::Snapshot { region } => world.snapshot_region(region),
+        Effect::Rebuild { region } => world.wipe_region(region),
+        Effect::Replace { region } => world.replace_region(region),
         Effect::PauseOwner { region, topic, for_time } => {
             let owner = base::TopicName::parse(&topic).ok().and_then(|topic| world.regions[region].owner_of(&topic));
             let node = owner.map_or(NodeId(1), |owner| owner.node.node());

@@ -143,7 +143,9 @@ pub(super) fn on_written(world: &mut World, by: ShardRef, disk: DiskId) {
 
 pub(super) fn on_read(world: &mut World, by: ShardRef, disk: DiskId, op: &DiskOp) {
     let Some(read) = device(world, by, disk).map(|device| device.read(op)) else { return };
-    let fails = matches!(world.phase, Phase::Faults { .. }) && world.rng.disk.percent(world.options.read_errors);
+    let fails = matches!(world.phase, Phase::Faults { .. })
+        && !world.awaits_drills()
+        && world.rng.disk.percent(world.options.read_errors);
     if let Some(event) = if fails { SimDisk::fail_read(op) } else { read } {
         world.feed(by, input(disk, event));
     }

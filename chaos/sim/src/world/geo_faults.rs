@@ -53,6 +53,15 @@ pub enum GeoFault {
     Return { via: usize },
 }
 
+/// How a region fails for a while.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Isolation {
+    Outage,
+    Pause,
+    OneWayCut,
+    Cut,
+}
+
 impl World {
     pub(super) fn plan_geo_faults(&mut self, from: Time, until: Time) {
         let regions = self.regions.len();
@@ -126,21 +135,13 @@ impl World {
         let region = primary
             .filter(|_| self.rng.nemesis.percent(75))
             .unwrap_or_else(|| one_of(self.regions.len(), &mut self.rng.nemesis));
-        let links: Vec<_> =
-            (0..self.links.len()).filter_map(|link| Some((link, self.links[link].side_of(region)?))).collect();
-        let faults: Vec<Fault> = match self.rng.nemesis.below(5) {
-            0 => vec![Fault::Geo(GeoFault::Outage { region, down_for: for_time })],
-            1 => self.hosts_of(region).into_iter().map(|host| Fault::Freeze { host, for_time }).collect(),
-            2 => {
-                let flip = one_of(2, &mut self.rng.nemesis);
-                links
-                    .into_iter()
-                    .map(|(link, side)| Fault::Geo(GeoFault::OneWayCut { link, side: side ^ flip, for_time }))
-                    .collect()
-            }
-            _ => links.into_iter().map(|(link, _)| Fault::Cut { link, for_time }).collect(),
+        let kind = match self.rng.nemesis.below(5) {
+            0 => Isolation::Outage,
+            1 => Isolation::Pause,
+            2 => Isolation::OneWayCut,
+            _ => Isolation::Cut,
         };
-        faults.into_iter().for_each(|fault| self.on_fault(fault));
+        self.isolate_region(region, kind, for_time);
         if self.rng.nemesis.percent(BALLOT_LOSS_PERCENT) {
             let region = one_of(self.regions.len(), &mut self.rng.nemesis);
             let after = self.rng.nemesis.below(for_time);
@@ -148,7 +149,33 @@ impl World {
         }
     }
 
+    pub(super) fn isolate_region(&mut self, region: usize, kind: Isolation, for_time: Time) {
+        let links: Vec<_> =
+            (0..self.links.len()).filter_map(|link| Some((link, self.links[link].side_of(region)?))).collect();
+        let faults: Vec<Fault> = match kind {
+            Isolation::Outage => vec![Fault::Geo(GeoFault::Outage { region, down_for: for_time })],
+            Isolation::Pause => {
+                self.hosts_of(region).into_iter().map(|host| Fault::Freeze { host, for_time }).collect()
+            }
+            Isolation::OneWayCut => {
+                let flip = one_of(2, &mut self.rng.nemesis);
+                links
+                    .into_iter()
+                    .map(|(link, side)| Fault::Geo(GeoFault::OneWayCut { link, side: side ^ flip, for_time }))
+                    .collect()
+            }
+            Isolation::Cut => links.into_iter().map(|(link, _)| Fault::Cut { link, for_time }).collect(),
+        };
+        faults.into_iter().for_each(|fault| self.on_fault(fault));
+    }
+
     fn lose_ballots(&mut self, region: usize) {
+        // Two voters without their ballots leave no majority, and a composed run has no operator who overrules it.
+        let is_second_loss =
+            !self.lost.is_empty() || self.regions.iter().any(|other| !other.has_ballot() || other.is_emptied());
+        if is_second_loss && self.options.disaster().is_some() {
+            return;
+        }
         self.operators.has_lost_ballots = true;
         self.on_geo_fault(GeoFault::Outage { region, down_for: 100 * MS });
         let ballots = self.regions[region].metadata().iter_prefix(tenancy::keys::BALLOTS);
@@ -165,15 +192,20 @@ impl World {
         });
         self.history.lost.push(Lost { region, synced_until });
         self.record_verdicts(region);
-        for host in self.hosts_of(region) {
-            self.crash(host);
-        }
-        self.lost.insert(region);
+        self.stop_region(region);
         self.plan_successor(region);
         let mut rng = Rng::new(self.rng.nemesis.next_u64());
         for client in self.take_failover_consumers(region) {
             self.wake_at(client, self.now + rng.below(RESUME_WITHIN));
         }
+    }
+
+    /// Its nodes do not start again until it is rebuilt or replaced.
+    pub(super) fn stop_region(&mut self, region: usize) {
+        for host in self.hosts_of(region) {
+            self.crash(host);
+        }
+        self.lost.insert(region);
     }
 
     fn replicate_to(&mut self, asked: usize, wanted: impl Fn(usize) -> bool) {

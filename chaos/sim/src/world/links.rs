@@ -25,7 +25,7 @@ pub(super) struct LinkEnd {
 pub(super) fn all_lanes(options: &Options) -> Vec<RegionLink> {
     let lanes =
         |(a, b)| (0..options.lanes_in(a).min(options.lanes_in(b))).map(move |lane| RegionLink::between(a, b, lane));
-    options.geo.shape.links(options.regions).into_iter().flat_map(lanes).collect()
+    options.geo.shape.links(options.sites()).into_iter().flat_map(lanes).collect()
 }
 
 impl World {
@@ -85,8 +85,10 @@ impl World {
     /// Tries to connect two regions.
     pub(super) fn on_connect(&mut self, link: usize) {
         let ends = self.links[link].between.map(|region| self.gateway_of(region, self.links[link].lane));
+        let [one, other] = self.links[link].between.map(|region| &self.regions[region]);
+        let are_registered = one.knows(other) && other.knows(one);
         if let ([Some(a), Some(b)], true, true) =
-            (ends, self.links[link].can_connect(self.now), self.phase != Phase::Over)
+            (ends, self.links[link].can_connect(self.now) && are_registered, self.phase != Phase::Over)
         {
             let delay = self.options.link_delay;
             let up_at = [0, 1].map(|_| self.now + 1 + self.rng.link.below(delay));

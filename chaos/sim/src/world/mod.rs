@@ -43,6 +43,7 @@ mod store;
 mod takeover;
 mod tasks;
 mod usage;
+mod verdicts;
 mod wipes;
 mod workload;
 mod zones;
@@ -237,6 +238,7 @@ pub struct World {
     /// The global event counter, for [`crate::history`].
     step: u64,
     queue: Queue<Event>,
+    /// A witness comes last.
     regions: Vec<Region>,
     hosts: Vec<Host>,
     /// Every start of every shard that needs owner records.
@@ -312,10 +314,10 @@ impl World {
     pub fn new(options: Options, bug: Option<Bug>, keep: TraceMode) -> Self {
         let seed = Rng::new(options.seed);
         let rng = Rngs::of(&seed);
-        let regions: Vec<Region> = (0..options.regions).map(|index| Region::new(index, &options, bug)).collect();
+        let regions: Vec<Region> = (0..options.sites()).map(|index| Region::new(index, &options, bug)).collect();
         let links = links::all_lanes(&options);
         let nodes = |region| (1..=options.nodes_in(region)).map(move |node| (region, NodeId(node)));
-        let places = (0..options.regions).flat_map(nodes).enumerate();
+        let places = (0..options.sites()).flat_map(nodes).enumerate();
         let mut hosts: Vec<Host> =
             places.map(|(index, (region, node))| Host::new(index, region, node, &options)).collect();
         for host in &mut hosts {

@@ -5,8 +5,10 @@
 use super::geo_faults::GeoFault;
 use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
+use crate::history::operations::Action;
 use crate::queue::{MS, SECOND, Time};
-use tenancy::{PrimaryPhase, PrimaryRecord};
+use meta_api::{MetaRequest, Write};
+use tenancy::{PrimaryPhase, PrimaryRecord, keys};
 
 const COMMIT_POLL: Time = 20 * MS;
 
@@ -30,7 +32,7 @@ pub(super) fn leave_primary(world: &mut World, planned: bool) {
     if awaits_commit {
         return world.queue.schedule(world.now + COMMIT_POLL, Event::Fault(Fault::LeavePrimary { planned }));
     }
-    let regions = world.regions.len();
+    let regions = world.options.regions;
     let to = (old + 1 + one_of(regions - 1, &mut world.rng.nemesis)) % regions;
     if planned {
         return world.move_primary(to, true);
@@ -57,19 +59,44 @@ pub(super) fn leave_primary(world: &mut World, planned: bool) {
     }
 }
 
+/// No operator announces an election, so the applications learn of one as it is written.
+pub(super) fn track_write(world: &mut World, request: &MetaRequest) {
+    let MetaRequest::Txn { writes, .. } = request else { return };
+    let is_record = |write: &Write| matches!(write, Write::Put { key, .. } if key.starts_with(keys::PRIMARIES));
+    if world.options.disaster().is_some() && writes.iter().any(is_record) {
+        track(world);
+    }
+}
+
 /// Tells the applications the newest primary, and ends the moves on whose result all regions agree.
 pub(super) fn track(world: &mut World) {
     let Some(app) = world.apps.app().filter(|_| world.options.geo.primary.has_primary()) else { return };
-    let records: Vec<PrimaryRecord> = world.regions.iter().map(|region| region.primary_record()).collect();
+    let running = (0..world.options.regions).filter(|region| !world.lost.contains(region));
+    let records: Vec<PrimaryRecord> = running.map(|region| world.regions[region].primary_record()).collect();
     let Some(newest) = records.iter().max_by_key(|record| (record.term, record.step)) else { return };
+    let known = &world.operators.newest_record;
+    // The others may not have heard of the last change of a region that is lost.
+    if newest.auto_failover.is_some() && (newest.term, newest.step) < (known.term, known.step) {
+        return;
+    }
     app.shared().primary = world.regions.iter().position(|region| Some(&region.name) == newest.home.as_ref());
 
     let previous = std::mem::replace(&mut world.operators.newest_record, newest.clone());
-    let is_first_failover = previous.term == 1 && newest.term > 1 && newest.protected && world.regions.len() == 2;
+    let is_first_failover = previous.term == 1 && newest.term > 1 && newest.protected && world.options.regions == 2;
     let taken_over_by = if is_first_failover { app.primary() } else { app.shared().taken_over_by };
-    app.shared().taken_over_by = taken_over_by.filter(|_| world.links.iter().all(|link| !link.alive));
+    let are_apart = world.links.iter().all(|link| !link.alive || world.options.is_witness(link.between[1]));
+    app.shared().taken_over_by = taken_over_by.filter(|_| are_apart);
     let mut operations = app.operations();
-    if previous != *newest {
+    let is_election = newest.auto_failover.is_some() && previous.term > 0 && newest.term > previous.term;
+    if let Some(to) = app.primary().filter(|_| is_election) {
+        operations.begin(Action::Failover { to }, world.step, world.now);
+    }
+    // An automatic failover also changes the record when a standby's state changes.
+    let has_moved = match newest.auto_failover {
+        Some(_) => (previous.term, previous.step) != (newest.term, newest.step),
+        None => previous != *newest,
+    };
+    if has_moved {
         // A write with an unknown outcome may take effect after its operator has given up.
         let is_failover = newest.term > previous.term;
         let mut moves = operations.list.iter_mut().filter(|one| one.action.is_move());

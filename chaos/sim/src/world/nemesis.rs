@@ -254,7 +254,7 @@ impl World {
             faults.push(Fault::CutPeers { pairs, for_time: self.rng.nemesis.range(100 * MS, 10 * SECOND) });
         }
         for _ in 0..self.options.cluster.elections {
-            faults.push(Fault::Election { region: one_of(self.regions.len(), &mut self.rng.nemesis) });
+            faults.push(Fault::Election { region: one_of(self.options.regions, &mut self.rng.nemesis) });
         }
         faults
     }
@@ -263,6 +263,9 @@ impl World {
         self.trace.record(self.now, format_args!("fault {fault:?}"));
         if let Some(app) = self.apps.app().filter(|_| fault.disturbs_nodes()) {
             app.operations().first_node_fault_step.get_or_insert(self.step);
+        }
+        if !matches!(fault, Fault::Kill { .. } | Fault::ClockJump { .. }) {
+            self.record_disturbance(self.now);
         }
         match fault {
             Fault::Crash { host, down_for } if self.hosts[host].process.is_some() => {

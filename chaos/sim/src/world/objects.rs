@@ -89,7 +89,7 @@ pub(super) struct ObjectStores {
 
 impl ObjectStores {
     pub(super) fn new(options: &Options, seed: &Rng) -> Self {
-        let buckets = (0..options.regions).map(|_| Bucket::default()).collect();
+        let buckets = (0..options.sites()).map(|_| Bucket::default()).collect();
         Self {
             buckets,
             is_down_until_published: false,
@@ -116,7 +116,7 @@ pub(super) fn plan_outages(world: &mut World, until: Time) {
     let Some(offload) = world.options.offload else { return };
     for _ in 0..offload.outages {
         let rng = &mut world.objects.rng;
-        let region = one_of(world.regions.len(), rng);
+        let region = one_of(world.options.regions, rng);
         let from = world.now + rng.below(until - world.now);
         let outage = ObjectEvent::Outage { region, until: from + rng.below(15 * SECOND) };
         world.queue.schedule(from, Event::Object(Box::new(outage)));
@@ -128,7 +128,7 @@ pub(super) fn plan_outages(world: &mut World, until: Time) {
         let classes =
             [StorageClass::Disk, StorageClass::Object].into_iter().cycle().skip(planned.starts_on_disks.into());
         for (_, class) in (0..planned.changes).zip(classes) {
-            let region = one_of(world.regions.len(), &mut world.objects.rng);
+            let region = one_of(world.options.regions, &mut world.objects.rng);
             schedule(world, until - world.now, ObjectEvent::ChangeClass { region, class });
         }
     }
@@ -327,7 +327,7 @@ pub(super) fn backlog(world: &World) -> Option<String> {
 }
 
 fn live_regions(world: &World) -> impl Iterator<Item = usize> {
-    (0..world.regions.len()).filter(|region| !world.lost.contains(region))
+    (0..world.options.regions).filter(|region| !world.lost.contains(region))
 }
 
 /// The topic of a log in the clients' namespace.

@@ -99,6 +99,10 @@ impl Peers {
         self.cuts.contains_key(&(from, to))
     }
 
+    pub(super) fn has_cuts(&self) -> bool {
+        !self.cuts.is_empty()
+    }
+
     pub(super) fn cut(&mut self, pairs: &[(usize, usize)]) {
         pairs.iter().for_each(|pair| *self.cuts.entry(*pair).or_default() += 1);
     }
@@ -289,7 +293,7 @@ impl World {
 
     /// Draws a partition: one isolated node, one direction, or two nodes of three.
     pub(super) fn draw_cut(&mut self) -> Vec<(usize, usize)> {
-        let region = one_of(self.regions.len(), &mut self.rng.nemesis);
+        let region = one_of(self.options.regions, &mut self.rng.nemesis);
         let mut hosts = self.hosts_of(region);
         let alone = usize::try_from(self.rng.nemesis.below(hosts.len() as u64)).unwrap_or(0);
         let alone = hosts.swap_remove(alone);

@@ -5,6 +5,8 @@ use crate::queue::{MS, SECOND, Time};
 
 /// A world that is not quiescent this long after the faults is stuck.
 const QUIESCE_WITHIN: Time = 240 * SECOND;
+/// How long the clients work after the planned faults, at most.
+const DRILLS_WITHIN: Time = 150 * SECOND;
 /// Subscribing takes at most so long without faults.
 const CONNECT_WITHIN: Time = 60 * SECOND;
 
@@ -12,6 +14,7 @@ impl World {
     pub(super) fn check_phase(&mut self) {
         objects::poll(self);
         moves::track(self);
+        self.check_promise();
         if self.injector.bug.is_none() && !matches!(self.phase, Phase::Collecting { .. }) {
             self.record_usage();
         }
@@ -50,7 +53,10 @@ impl World {
                 }
             }
             Phase::Connecting if self.now > CONNECT_WITHIN => self.give_up("subscribing did not end"),
-            Phase::Faults { until } if self.now >= until => {
+            Phase::Faults { until } if self.awaits_drills() && self.now - until > DRILLS_WITHIN => {
+                self.give_up("the drills did not end")
+            }
+            Phase::Faults { until } if self.now >= until && !self.awaits_drills() => {
                 self.trace.record(self.now, format_args!("phase healed"));
                 self.phase = Phase::Healed { since: self.now };
             }

@@ -18,18 +18,15 @@ use crate::options::NAMESPACE;
 use crate::options::Workload;
 use crate::queue::{MS, SECOND, Time};
 use admin::{HttpId, HttpResponse, Method};
-use base::{Mono, Now, RegionId, RegionName};
+use base::{Mono, Now, RegionName};
 use bytes::Bytes;
 use meta_api::MetaEvent;
-use parity::{
-    DrainStatus, MoveKind, MovePlan, MoveQuery, MoveRegion, MoveRequest, MoveResponse, PrimaryMove, RehearsalResult,
-    Verdict,
-};
+use parity::{DrainStatus, MoveKind, MovePlan, MoveQuery, MoveRegion, MoveRequest, MoveResponse, PrimaryMove};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::PrimaryRecord;
-use tenancy::keys::{BALLOTS, Key};
+use tenancy::keys::Key;
 
 const REQUEST_TIMEOUT: Time = 3 * SECOND;
 /// The longest client pause in a planned move.
@@ -50,6 +47,7 @@ pub(super) struct Operators {
     /// A rehearsal says nothing of a voter that loses its ballots afterwards.
     pub(super) has_lost_ballots: bool,
     pub(super) wipe: super::wipes::Wipe,
+    pub(super) verdicts: super::verdicts::Verdicts,
 }
 
 impl Operators {
@@ -95,22 +93,26 @@ impl World {
     /// Starts a move.
     pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
         self.history.is_leased &= planned;
+        self.operators.verdicts.promise = None;
         if let Some(app) = self.apps.app() {
             let action = if planned { Action::Switchover { to } } else { Action::Failover { to } };
             app.operations().begin(action, self.step, self.now);
         }
         // Kafka's clients delete records, which only a protected standby follows.
         let leaves_records = self.options.workloads.contains(&Workload::Kafka) && !self.options.geo.primary.protected;
+        // These consumers hold messages while they cannot publish, so a switchover that waits for them never ends.
+        let holds_messages = [Workload::Transactions, Workload::Http].into_iter().any(|one| self.options.runs(one));
+        // After a failover, such a consumer discards what it has acknowledged, and acknowledges it again only with a newer message.
+        let discards_messages = self.operators.wipe.is_rebuilding() && self.options.geo.primary.cumulative;
         let plan = MovePlan {
             kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },
             to: self.regions[to].name.clone(),
             is_dry_run: false,
             accepts_loss: !planned || leaves_records,
-            // After a failover, such a consumer discards what it has acknowledged, and acknowledges it again only with a newer message.
-            redelivers: self.operators.wipe.is_rebuilding() && self.options.geo.primary.cumulative,
+            redelivers: discards_messages || holds_messages && self.options.disaster().is_some(),
             pause_max: PAUSE_MAX,
         };
-        let places = (0..self.regions.len()).map(|region| self.move_region(region)).collect();
+        let places = (0..self.options.regions).map(|region| self.move_region(region)).collect();
         self.operators.moves.push(PrimaryMove::new(self.operator_now(), plan, places));
         self.drive(self.operators.moves.len() - 1);
     }
@@ -119,7 +121,7 @@ impl World {
         let answers = self.hosts_of(region).into_iter().any(|host| self.hosts[host].is_awake());
         let record =
             if answers { Ok(self.regions[region].primary_record()) } else { Err("no node responds".to_owned()) };
-        let number = RegionId(u8::try_from(region + 1).unwrap_or(0));
+        let number = self.regions[region].number;
         MoveRegion { name: self.regions[region].name.clone(), number, record }
     }
 
@@ -211,23 +213,12 @@ impl World {
 
     /// Called just before a region is lost. Notes whether it is the primary, and has a ready verdict on a standby (I3).
     pub(super) fn record_verdicts(&mut self, region: usize) {
-        let Ok(namespace) = base::NamespaceName::new(NAMESPACE.0, NAMESPACE.1) else { return };
-        let record = self.regions[region].primary_record();
-        let is_ready =
-            |verdict: &Verdict| verdict.can_take_over() && verdict.rehearsal == Some(RehearsalResult::Passed);
-        for host in self.hosts.iter().filter(|host| host.region == region) {
-            let Some(process) = &host.process else { continue };
-            let core = process.shards[0].node.broker().core();
-            // A node that lags behind its metadata may not know of a bar.
-            if !core.is_primary_of(&namespace) || core.primary_record(&namespace) != Some(&record) {
-                continue;
-            }
-            let now = host.clocks(process.started, self.now);
-            if core.verdicts(now.mono, &core.region_inventory(now), &namespace).iter().any(is_ready) {
-                self.operators.ready_in = Some((record.term, record.step));
-                return self.trace.record(self.now, format_args!("the lost primary has a ready verdict on a standby"));
-            }
+        if self.verdicts_in(region).iter().any(crate::apps::is_ready) {
+            let record = self.regions[region].primary_record();
+            self.operators.ready_in = Some((record.term, record.step));
+            self.trace.record(self.now, format_args!("the lost primary has a ready verdict on a standby"));
         }
+        self.operators.verdicts.promise = self.promised_election(region);
     }
 
     /// I3
@@ -242,10 +233,8 @@ impl World {
         let is_eligible = |region: &crate::region::Region| {
             region.primary_record().running_failover().is_some_and(|auto| auto.is_eligible(&region.name))
         };
-        // A voter that has lost its ballot does not vote before it hears from a primary again.
-        let has_ballot = |region: &crate::region::Region| region.metadata().iter_prefix(BALLOTS).next().is_some();
         let mut living = living.map(|region| &self.regions[region]);
-        living.clone().all(has_ballot) && living.any(is_eligible)
+        living.clone().all(crate::region::Region::has_ballot) && living.any(is_eligible)
     }
 
     /// Whether the surviving regions of a protected namespace have the same deletions and partitioned topics (I2).
@@ -253,7 +242,8 @@ impl World {
         let namespace =
             base::NamespaceName::new(NAMESPACE.0, NAMESPACE.1).ok().filter(|_| self.options.geo.primary.protected);
         let Some(namespace) = namespace else { return true };
-        let hosts = self.hosts.iter().filter(|host| !self.lost.contains(&host.region));
+        let hosts =
+            self.hosts.iter().filter(|host| !self.lost.contains(&host.region) && !self.options.is_witness(host.region));
         let mut digests = hosts.filter_map(|host| host.process.as_ref()).map(|process| {
             let directory = &process.shards[0].node.broker().core().directory;
             (directory.generations().digest(&namespace), directory.topic_digests(&namespace).partitioned)

@@ -10,8 +10,9 @@ use crate::queue::{MS, SECOND, Time};
 impl World {
     pub(super) fn plan_resets(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("resets");
+        let hosts = self.hosts.iter().filter(|host| !self.options.is_witness(host.region)).count();
         for _ in 0..self.options.cluster.resets {
-            let host = one_of(self.hosts.len(), &mut rng);
+            let host = one_of(hosts, &mut rng);
             let at = from + rng.below(until - from);
             let mut seen_by = self.hosts_of(self.hosts[host].region);
             seen_by.retain(|other| *other != host);

@@ -66,9 +66,10 @@ impl World {
     fn record_incarnation(&mut self, index: usize) {
         let host = &self.hosts[index];
         let Some(process) = host.process.as_ref() else { return };
-        for shard in host.shards().filter(|_| self.options.nodes > 1 || host.shard_count > 1) {
+        let is_shared = self.options.nodes_in(host.region) > 1;
+        for shard in host.shards().filter(|_| is_shared || host.shard_count > 1) {
             // The owner records of a standalone node carry its number of shards.
-            let incarnation = if self.options.nodes > 1 { process.incarnation } else { host.shard_count as u64 };
+            let incarnation = if is_shared { process.incarnation } else { host.shard_count as u64 };
             self.incarnations.insert(shard, NodeIncarnation { node: host.node.shard(shard.shard), incarnation });
         }
     }

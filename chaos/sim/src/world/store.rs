@@ -91,7 +91,7 @@ impl World {
     /// Whether a request of this node is answered.
     pub(super) fn reaches_metadata(&self, index: usize) -> bool {
         let leadership = &self.leaders[self.hosts[index].region];
-        self.options.nodes == 1
+        self.options.nodes_in(self.hosts[index].region) == 1
             || leadership.leader.is_some_and(|leader| self.can_lead(leader) && self.are_connected(index, leader))
     }
 
@@ -132,7 +132,8 @@ impl World {
             let reason = "no leader is reached".to_owned();
             return self.respond_meta(by, id, MetaResponse::Unavailable { reason });
         }
-        let unknown = self.options.cluster.meta_unknown;
+        let is_spared = self.awaits_drills() || self.options.is_witness(self.hosts[index].region);
+        let unknown = if is_spared { 0 } else { self.options.cluster.meta_unknown };
         if request.is_write() && matches!(self.phase, Phase::Faults { .. }) && self.rng.meta.percent(unknown) {
             return self.lose_outcome(by, id, request);
         }
@@ -162,12 +163,14 @@ impl World {
             1 => {
                 let longest = if self.options.cluster.takeovers.is_some() { LATE_LONG } else { LATE };
                 let at = self.now + self.rng.meta.below(longest);
+                self.record_disturbance(at);
                 self.queue.schedule(at, Event::LateWrite { region, by, request });
             }
             _ => drop(self.apply(region, by, &request)),
         }
         let response = MetaResponse::Unavailable { reason: "the leader changed meanwhile".to_owned() };
         let at = self.now + 1 + self.rng.meta.below(6 * SECOND);
+        self.record_disturbance(at);
         self.feed_at(at, to, Input::Meta { id, response });
     }
 
@@ -188,6 +191,7 @@ impl World {
         self.record_deletion(request, &response);
         if matches!(response, MetaResponse::Committed { .. }) {
             self.objects.record_metadata_change(region);
+            super::moves::track_write(self, request);
         }
         self.announce_changes(region);
         response
@@ -236,7 +240,7 @@ impl World {
                 self.hosts[host].last_synced_at = self.now;
             }
         }
-        for region in 0..self.regions.len() {
+        for region in 0..self.options.regions {
             self.elect(region);
             self.announce_leader(region);
             self.announce_changes(region);

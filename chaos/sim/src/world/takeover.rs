@@ -34,7 +34,7 @@ impl World {
         let mut rng = self.rng.nemesis.fork("stories");
         for _ in 0..self.options.cluster.takeovers.map_or(0, |takeovers| takeovers.scenarios) {
             let scenario = rng.pick(&SCENARIOS).copied().unwrap_or(Scenario::Bridge);
-            let fault = Fault::Takeover { region: one_of(self.regions.len(), &mut rng), scenario };
+            let fault = Fault::Takeover { region: one_of(self.options.regions, &mut rng), scenario };
             self.queue.schedule(from + rng.below(until - from), Event::Fault(fault));
         }
     }

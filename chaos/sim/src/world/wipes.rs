@@ -10,6 +10,7 @@ use super::geo_faults::GeoFault;
 use super::{Event, Fault, World};
 use crate::options::NAMESPACE;
 use crate::queue::{MS, SECOND, Time};
+use crate::region::{Region, name_of, spare_index};
 use base::NamespaceName;
 use std::ops::Range;
 
@@ -22,7 +23,7 @@ const SWITCHOVER_INTERVAL: Time = 5 * SECOND;
 pub(super) struct Wipe {
     /// The region, until it has been the primary again.
     awaited: Option<usize>,
-    has_snapshot: bool,
+    snapshot_of: Option<usize>,
     switch_over_at: Time,
 }
 
@@ -56,18 +57,48 @@ impl World {
         }
         hosts.into_iter().for_each(|host| self.hosts[host].snapshot_disk());
         self.regions[region].snapshot_metadata();
-        self.operators.wipe.has_snapshot = true;
+        self.operators.wipe.snapshot_of = Some(region);
     }
 
     pub(super) fn wipe_region(&mut self, region: usize) {
-        let has_snapshot = self.operators.wipe.has_snapshot;
+        let has_snapshot = self.operators.wipe.snapshot_of == Some(region);
         self.trace.record(self.now, format_args!("region {region} returns; old disks: {has_snapshot}"));
         if has_snapshot {
             self.regions[region].restore_metadata();
             self.history.old_disks = Some((region, self.step));
         } else {
-            self.regions[region].wipe(&NamespaceName::new(NAMESPACE.0, NAMESPACE.1).expect("a valid name"));
+            self.regions[region].wipe(
+                region,
+                &NamespaceName::new(NAMESPACE.0, NAMESPACE.1).expect("a valid name"),
+                &self.options,
+            );
         }
+        self.restart_region(region, has_snapshot);
+    }
+
+    /// Starts a region with a new name and number in the place of a lost one. It and all other voters know each other.
+    pub(super) fn replace_region(&mut self, region: usize) {
+        let mut added = Region::replacement(region, &self.options);
+        for other in (0..self.regions.len()).filter(|other| *other != region) {
+            added.register(&self.regions[other], other, &self.options);
+            self.regions[other].register(&added, region, &self.options);
+            self.announce_changes(other);
+        }
+        // The others must not take the end of a connection to the lost region for news of the new one.
+        for link in 0..self.links.len() {
+            if let Some(side) = self.links[link].side_of(region) {
+                self.on_side_down(link, 1 - side, self.links[link].conn);
+            }
+        }
+        self.regions[region] = added;
+        if let Some(app) = self.apps.app() {
+            app.shared().region_names[region] = name_of(spare_index(&self.options));
+            app.shared().unannounced_region = Some(region);
+        }
+        self.restart_region(region, false);
+    }
+
+    fn restart_region(&mut self, region: usize, has_snapshot: bool) {
         self.lost.remove(&region);
         self.history.returned_at = Some(self.now);
         // Its meters have gone back with its disks.

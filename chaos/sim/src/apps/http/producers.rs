@@ -54,6 +54,7 @@ impl Producer {
                 producer: self.number,
                 key,
                 is_deduplicated,
+                continues_sequence: !is_deduplicated && !self.query.is_empty(),
                 step: app.step(),
                 ..Message::default()
             });

@@ -4,7 +4,6 @@ use super::context::{Context, namespace};
 use crate::apps::runtime::Effect;
 use crate::history::apps::kafka::Failback;
 use crate::queue::{MS, SECOND};
-use crate::region::name_of;
 use admin::Method;
 use tenancy::PrimaryRecord;
 
@@ -37,7 +36,7 @@ async fn read_own_record(context: &Context, primary: usize) -> PrimaryRecord {
     loop {
         let record = context.layout.admin(&context.app, primary).call(Method::Get, &path, "").await;
         let record: PrimaryRecord = serde_json::from_value(record).expect("the response is a primary record");
-        if record.home.as_ref().is_some_and(|home| home.as_str() == name_of(primary)) {
+        if record.home.as_ref().is_some_and(|home| home.as_str() == context.app.name_of(primary)) {
             return record;
         }
         context.app.set_status(format!("region {primary} still has {record:?}"));

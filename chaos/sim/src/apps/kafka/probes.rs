@@ -7,7 +7,6 @@ use super::producer::produce_request;
 use super::records;
 use crate::apps::runtime::Effect;
 use crate::queue::{SECOND, Time};
-use crate::region::name_of;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::ListOffsetsRequest;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -47,7 +46,7 @@ pub(super) async fn bootstrap_at_standby(context: &Context) {
     // With one node, the pause of an owner is that of its whole region.
     let Some(primary) = app.primary().filter(|_| context.layout.nodes == 1) else { return };
     let standby = (primary + 1) % context.layout.regions;
-    let own_host = format!("{}-1", name_of(standby));
+    let own_host = format!("{}-1", context.app.name_of(standby));
     let new_client = || context.client_of("kafka-probe", standby..standby + 1, context.modern_release());
     let lists_itself = |client: &Client| client.metadata.brokers.values().any(|address| address.host == own_host);
     // A link that is still stalled would deliver old announcements during the pause.

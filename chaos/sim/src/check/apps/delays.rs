@@ -33,7 +33,8 @@ fn due_times(history: &AppHistory, number: MessageNumber, region: usize, step: u
     match change.result {
         ChangeResult::Refused => (original, original),
         ChangeResult::Confirmed { step: confirmed }
-            if confirmed < step && (change.region == region || is_far_off(message, original)) =>
+            if confirmed < step
+                && (change.region == region && !change.precedes_failover || is_far_off(message, original)) =>
         {
             (new, new)
         }
@@ -82,7 +83,10 @@ pub(super) fn check_refusals(history: &AppHistory) -> Vec<String> {
 
 /// Compares a region's list (message id → due time) with the history. `audit` has received every message in that region.
 pub(crate) fn wrongly_listed(history: &AppHistory, audit: &SubKey, listed: &BTreeMap<String, u64>) -> Option<String> {
-    history.received.iter().filter(|one| one.sub == *audit).find_map(|one| {
+    // A late message is listed under its last position.
+    let last: BTreeMap<_, _> =
+        history.received.iter().filter(|one| one.sub == *audit).map(|one| (one.message, one)).collect();
+    last.values().find_map(|one| {
         let (earliest, latest) = due_times(history, one.message, audit.region, u64::MAX);
         let id = format!("{}:{}", one.position.ledger.0, one.position.entry.0);
         let shown = listed.get(&id).copied().unwrap_or(NEVER);

@@ -6,6 +6,7 @@
 //! - M3  an ordered subscription first gets the messages of a producer in the order in which they were published to
 //!   each region.
 //! - M4  the last message id is not before an ordinary message that had its receipt when the id was requested.
+//! - M5  if the standbys are exact copies, a position names one entry in all receipts and deliveries, through all moves.
 
 use crate::history::SubKey;
 use crate::history::apps::{AppHistory, MessageNumber, Received};
@@ -38,6 +39,19 @@ pub(super) fn check_positions(history: &AppHistory) -> Vec<String> {
         (known != one.position).then(|| format!("M2: a message is also at {known}: {one:?}"))
     });
     moved.collect()
+}
+
+pub(super) fn check_one_log(history: &AppHistory) -> Vec<String> {
+    let receipts =
+        history.messages.iter().enumerate().filter_map(|(number, sent)| Some((number, sent.receipt?.position?)));
+    let deliveries = history.received.iter().map(|one| (one.message, one.position));
+    let mut first = BTreeMap::new();
+    let reused = receipts.chain(deliveries).filter(|_| history.has_one_log).filter_map(|(number, at)| {
+        let sent = &history.messages[number];
+        let other = *first.entry((&sent.topic, at)).or_insert(sent.first_of_entry);
+        (other != sent.first_of_entry).then(|| format!("M5: {at} has the messages {other} and {number}: {sent:?}"))
+    });
+    reused.collect()
 }
 
 pub(super) fn check_order(history: &AppHistory) -> Vec<String> {

@@ -4,18 +4,20 @@
 mod tests;
 
 use crate::check::{Violation, ViolationKind};
-use crate::history::apps::http::{Delivery, HttpHistory, Place, Read, Source};
+use crate::history::apps::http::{Delivery, HttpHistory, Message, Place, Read, Source};
+use crate::history::operations::Operations;
+use base::LedgerId;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) fn check(history: &HttpHistory, found: &mut Vec<Violation>) {
+pub(super) fn check(history: &HttpHistory, operations: &Operations, found: &mut Vec<Violation>) {
     let findings = [
         (ViolationKind::Position, ambiguous_place(history)),
-        (ViolationKind::Duplicate, extra_copy(history)),
-        (ViolationKind::Lost, lost_message(history)),
-        (ViolationKind::Lost, unprocessed_message(history)),
-        (ViolationKind::Order, reordered_message(history)),
+        (ViolationKind::Duplicate, extra_copy(history, operations)),
+        (ViolationKind::Lost, lost_message(history, operations)),
+        (ViolationKind::Lost, unprocessed_message(history, operations)),
+        (ViolationKind::Order, reordered_message(history, operations)),
         (ViolationKind::DeliveryOrder, history.reads.iter().find_map(|read| wrong_read(history, read))),
-        (ViolationKind::AckForgotten, history.reads.iter().find_map(|read| forgotten_ack(history, read))),
+        (ViolationKind::AckForgotten, history.reads.iter().find_map(|read| forgotten_ack(history, operations, read))),
     ];
     found
         .extend(findings.into_iter().filter_map(|(kind, text)| Some(Violation::new(kind, format!("HTTP: {}", text?)))));
@@ -40,12 +42,14 @@ fn ambiguous_place(history: &HttpHistory) -> Option<String> {
     })
 }
 
-/// Each attempt stores at most one copy, and with deduplication all attempts in one region do.
-fn extra_copy(history: &HttpHistory) -> Option<String> {
+/// Each attempt stores at most one copy, and with deduplication all attempts in one region do. A late message has another place in a later tenure.
+fn extra_copy(history: &HttpHistory, operations: &Operations) -> Option<String> {
     let mut copies: BTreeMap<_, BTreeSet<Place>> = BTreeMap::new();
     sightings(history).find_map(|Delivery { message, place }| {
         let sent = &history.messages[message];
-        let places = copies.entry((message, place.region)).or_default();
+        let tenure = LedgerId(place.ledger.cast_unsigned()).tenure();
+        let tenure = operations.may_cut_between(sent.step, u64::MAX).then_some(tenure);
+        let places = copies.entry((message, place.region, tenure)).or_default();
         places.insert(place);
         let allowed =
             if sent.is_deduplicated { BTreeSet::from_iter(&sent.attempts).len() } else { sent.attempts.len() };
@@ -53,25 +57,33 @@ fn extra_copy(history: &HttpHistory) -> Option<String> {
     })
 }
 
-fn first_confirmed_outside(history: &HttpHistory, present: &BTreeSet<usize>) -> Option<usize> {
-    (0..history.messages.len()).find(|number| history.messages[*number].is_confirmed && !present.contains(number))
+fn first_confirmed_outside(history: &HttpHistory, operations: &Operations, present: &BTreeSet<usize>) -> Option<usize> {
+    // A late message is held if its producer has used its sequence id again in the next primary (ADR 0065, section 6).
+    let may_be_held = |sent: &Message| sent.continues_sequence && operations.may_cut_between(sent.step, u64::MAX);
+    let mut messages = history.messages.iter().enumerate();
+    messages.find_map(|(number, sent)| {
+        (sent.is_confirmed && !present.contains(&number) && !may_be_held(sent)).then_some(number)
+    })
 }
 
-fn lost_message(history: &HttpHistory) -> Option<String> {
-    let lost = first_confirmed_outside(history, &history.log.as_ref()?.values().copied().collect())?;
+fn lost_message(history: &HttpHistory, operations: &Operations) -> Option<String> {
+    let lost = first_confirmed_outside(history, operations, &history.log.as_ref()?.values().copied().collect())?;
     Some(format!("message {lost}, {:?}, is not in the topic", history.messages[lost]))
 }
 
 /// The log is read when no subscription has a backlog.
-fn unprocessed_message(history: &HttpHistory) -> Option<String> {
+fn unprocessed_message(history: &HttpHistory, operations: &Operations) -> Option<String> {
     history.log.as_ref()?;
     history.processed.iter().find_map(|(subscription, processed)| {
-        Some(format!("subscription {subscription} skipped message {}", first_confirmed_outside(history, processed)?))
+        Some(format!(
+            "subscription {subscription} skipped message {}",
+            first_confirmed_outside(history, operations, processed)?
+        ))
     })
 }
 
 /// A key has one partition. Its messages from one producer in one region stay in order, unless they were sent again without deduplication.
-fn reordered_message(history: &HttpHistory) -> Option<String> {
+fn reordered_message(history: &HttpHistory, operations: &Operations) -> Option<String> {
     let mut partitions = BTreeMap::new();
     let mut latest = BTreeMap::new();
     history.log.iter().flatten().find_map(|(place, &message)| {
@@ -84,6 +96,10 @@ fn reordered_message(history: &HttpHistory) -> Option<String> {
             return None;
         }
         let before = latest.insert((sent.producer, &sent.key, region), message).filter(|before| *before > message)?;
+        // A late message follows those that the next primary has stored meanwhile.
+        if operations.may_cut_between(sent.step, history.messages[before].step) {
+            return None;
+        }
         Some(format!("message {message} is stored after message {before} of the same producer and key"))
     })
 }
@@ -111,11 +127,15 @@ fn wrong_read(history: &HttpHistory, read: &Read) -> Option<String> {
     })
 }
 
-fn forgotten_ack(history: &HttpHistory, read: &Read) -> Option<String> {
+fn forgotten_ack(history: &HttpHistory, operations: &Operations, read: &Read) -> Option<String> {
     let Source::Subscription(subscription) = read.source else { return None };
     read.deliveries.iter().find_map(|delivery| {
         let acked =
             history.confirmed_acks.get(&(subscription, delivery.place)).filter(|step| **step < read.request_step)?;
+        // An exact copy that becomes the primary again has replaced its own progress by the other region's.
+        if operations.has_copies && operations.failover_between(*acked, read.accept_step) {
+            return None;
+        }
         Some(format!(
             "{subscription} got {delivery:?} after step {}, but had acknowledged it by step {acked}",
             read.request_step

@@ -47,7 +47,9 @@ impl<'a> Model<'a> {
     fn is_acknowledged(&self, message: &Published, region: usize, step: u64) -> bool {
         let committed = |txn: usize| self.history.txns[txn].reports.first().map(|report| report.step);
         let confirmed = message.txn.map_or_else(|| message.receipt.map(|receipt| receipt.step), committed);
-        let known = if message.region == region { confirmed } else { self.history.converged_step };
+        // A new primary may lack a write until the former one has rejoined.
+        let known =
+            if message.region == region && !message.may_repeat { confirmed } else { self.history.converged_step };
         known.is_some_and(|known| known < step)
     }
 

@@ -184,8 +184,14 @@ fn a_table_with_a_missing_old_deleted_or_repeated_value_is_found() {
 /// Message 0 is due at 100. Of the far-off ones, region 1 cancels message 1 and moves message 2 to 200; message 3 stays.
 fn delays() -> AppHistory {
     let result = ChangeResult::Confirmed { step: 31 };
-    let change =
-        |message, deliver_at_ms| ScheduleChange { region: 1, message, deliver_at_ms, request_step: 30, result };
+    let change = |message, deliver_at_ms| ScheduleChange {
+        region: 1,
+        message,
+        deliver_at_ms,
+        request_step: 30,
+        result,
+        precedes_failover: false,
+    };
     let shared = [(0, 100), (2, 200), (3, FAR_OFF_MS)].map(|(message, step)| received(sub(0, "shared"), message, step));
     AppHistory {
         messages: [100, FAR_OFF_MS, FAR_OFF_MS, FAR_OFF_MS]

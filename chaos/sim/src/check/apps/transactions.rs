@@ -7,8 +7,9 @@
 //! - T4  exactly one committed transaction consumes each visible input message.
 //! - T5  the last message id names no entry, or one that consumers could get at that moment.
 //! - T6  the last message id is not before a message that the subscription had already got.
+//! - T7  with exact copies, the final log has the results of an input at most as often as it has that input, whatever a failover has cut off.
 
-use crate::history::apps::{AppHistory, LastId, MessageNumber, Outcome, TxnNumber};
+use crate::history::apps::{AppHistory, FINAL_READER, LastId, MessageNumber, Outcome, TxnNumber};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why consumers must not see a message in this step.
@@ -56,9 +57,24 @@ pub(crate) fn unconsumed_input(history: &AppHistory) -> Option<String> {
 }
 
 pub(super) fn check_exactly_once(history: &AppHistory) -> Vec<String> {
-    let repeated = consumers(history).into_iter().filter(|(_, txns)| txns.len() > 1);
+    let is_current = |txn: &&TxnNumber| !history.txns[**txn].is_superseded;
+    let repeated = consumers(history).into_iter().filter(|(_, txns)| txns.iter().filter(is_current).count() > 1);
     let repeated = repeated.map(|(message, txns)| format!("T4: transactions {txns:?} all consumed message {message}"));
     repeated.chain(unconsumed_input(history).filter(|_| history.is_finished)).collect()
+}
+
+pub(super) fn check_final_results(history: &AppHistory) -> Vec<String> {
+    let mut positions: BTreeMap<MessageNumber, BTreeSet<_>> = BTreeMap::new();
+    for one in history.received.iter().filter(|one| one.sub.name == FINAL_READER && history.complete.contains(&one.sub))
+    {
+        positions.entry(one.message).or_default().insert(one.position);
+    }
+    let stored: BTreeSet<TxnNumber> = positions.keys().filter_map(|number| history.messages[*number].txn).collect();
+    let doubled = positions.iter().filter(|_| history.has_one_log && history.is_finished).filter_map(|(input, at)| {
+        let results: Vec<_> = stored.iter().filter(|txn| history.txns[**txn].consumed.contains(input)).collect();
+        (results.len() > at.len()).then(|| format!("T7: message {input} at {at:?} has the results of {results:?}"))
+    });
+    doubled.collect()
 }
 
 pub(super) fn check_last_ids(history: &AppHistory) -> Vec<String> {

@@ -17,6 +17,8 @@ pub struct Message {
     pub key: String,
     /// It has a producer name and a sequence id.
     pub is_deduplicated: bool,
+    /// Its producer has a name, and the server chooses the sequence ids.
+    pub continues_sequence: bool,
     /// When it was created, before its first attempt.
     pub step: u64,
     /// The region of each attempt to publish it.

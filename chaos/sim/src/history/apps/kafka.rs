@@ -226,6 +226,8 @@ pub struct KafkaHistory {
     pub is_protected: bool,
     /// The standbys are exact copies.
     pub has_copies: bool,
+    /// A failover loses nothing that a client has seen.
+    pub is_lossless: bool,
     pub takeover: Option<Takeover>,
 }
 

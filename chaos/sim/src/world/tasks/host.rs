@@ -2,7 +2,6 @@
 
 use super::{Driver, TaskId, Tasks, Turn, environment};
 use crate::host::ShardRef;
-use crate::region::name_of;
 use crate::tcp::SharedStream;
 use crate::world::World;
 use api::hosted::HostSpec;
@@ -35,7 +34,7 @@ struct HostDriver {
 
 pub(in crate::world) fn start(world: &mut World, shard: ShardRef, conn: ConnId, spec: HostSpec) {
     let Some((now, message_bytes_max)) = environment(world, shard) else { return };
-    let region = name_of(world.hosts[shard.host].region).to_owned();
+    let region = world.regions[world.hosts[shard.host].region].name.to_string();
     let tasks = &mut world.tasks;
     let options = Arc::new(HostOptions { key: None, region, message_bytes_max });
     let task = HostTask::new(now, conn, spec, tasks.inboxes(shard).add_host(conn), options, tasks.rng.below(u64::MAX));

@@ -2,7 +2,6 @@
 
 use super::{Accepted, Driver, Turn};
 use crate::host::ShardRef;
-use crate::region::name_of;
 use crate::tcp::SharedStream;
 use crate::world::World;
 use base::Mono;
@@ -18,7 +17,7 @@ pub(super) fn accept(world: &mut World, accepted: Accepted) -> Box<dyn Driver> {
     let host = &world.hosts[shard.host];
     let tasks = &mut world.tasks;
     let connection = Connection {
-        local: (format!("{}-{}", name_of(host.region), host.node.0).into(), stream.borrow().port),
+        local: (format!("{}-{}", world.regions[host.region].name, host.node.0).into(), stream.borrow().port),
         peer_host: "client".into(),
         is_tls: false,
         has_certificate: false,

@@ -207,7 +207,8 @@ impl Elections {
         for (namespace, theirs) in times {
             let Some(claim) = others.get(&namespace) else { continue };
             let ours = self.own_progress(&namespace);
-            if theirs > ours || (theirs == ours && rival < own) {
+            let loses_tie = rival < own || base::seeded::is_active("StandbysYieldToEachOther");
+            if theirs > ours || (theirs == ours && loses_tie) {
                 // The rival repeats its standing every tick, so this ends soon after it fails.
                 self.yields_until.insert(namespace, env.now.mono + claim.timeout() / 2);
             }

@@ -77,7 +77,7 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
 
     // Without protection a deletion affects one region, to which the primary then cannot move back. A failover may undo it.
     let primary = script.context.layout.options.geo.primary;
-    if primary.has_primary() && (!primary.protected || primary.failovers > 0) {
+    if primary.has_primary() && (!primary.protected || primary.failovers > 0 || primary.auto_failover.is_some()) {
         return Ok(());
     }
     script.change(controller, &DeleteTopicsRequest::default().with_topic_names(vec![text(&name)])).await?;

@@ -3,6 +3,7 @@
 use super::check;
 use crate::check::ViolationKind as Kind;
 use crate::history::apps::http::{Delivery, HttpHistory, Message, Place, Read, Source};
+use crate::history::operations::Operations;
 
 fn at(entry: usize) -> Place {
     Place { ledger: 1, entry: entry as i64, ..Place::default() }
@@ -23,7 +24,7 @@ fn read(source: Source, messages: &[usize]) -> HttpHistory {
 
 fn violations(history: &HttpHistory) -> Vec<Kind> {
     let mut found = Vec::new();
-    check(history, &mut found);
+    check(history, &Operations::default(), &mut found);
     found.into_iter().map(|violation| violation.kind).collect()
 }
 

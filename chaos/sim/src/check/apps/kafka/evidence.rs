@@ -46,10 +46,15 @@ impl<'a> Evidence<'a> {
         evidence
     }
 
+    /// Whether a new primary may have lacked a record that a client had seen.
+    pub(super) fn may_lose(&self) -> bool {
+        self.has_failover && !self.history.is_lossless
+    }
+
     /// Whether the offset was in the tail of a former primary. [`super::logs::check_durability`] looks for its record.
     pub(super) fn is_cut(&self, partition: &Partition, offset: i64) -> bool {
         let lacks = |read: &Fetch| read.partition == *partition && !read.records.contains_key(&offset);
-        self.history.has_copies && self.has_failover && self.history.final_reads.iter().any(lacks)
+        self.history.has_copies && self.may_lose() && self.history.final_reads.iter().any(lacks)
     }
 
     /// Whether the record was in the tail of a former primary at the time of this fetch, and that region was then forced to take over
@@ -63,7 +68,7 @@ impl<'a> Evidence<'a> {
         let has_returned = self.moves.iter().any(|(to, step)| *to == writer && *step > fetch.trip.sent);
         let next = fetch.records.range(offset..).next().map_or(fetch.offsets.end, |(next, _)| *next);
         let crosses_gap = next.abs_diff(offset) > tenancy::ELECTION_GAP / 2;
-        self.history.has_copies && self.has_failover && has_returned && crosses_gap
+        self.history.has_copies && self.may_lose() && has_returned && crosses_gap
     }
 
     /// Equal for regions whose offsets and groups must agree.
@@ -113,7 +118,7 @@ pub(crate) fn durable_records(history: &KafkaHistory, step: u64) -> BTreeSet<Rec
         }
     }
     // A former primary holds the results whose input has been processed again. The final log shows whether it has.
-    if history.has_copies {
+    if history.has_copies && !history.is_lossless {
         let results = durable.iter().filter_map(|number| Some((history.records[*number].source?, *number)));
         let last_results: BTreeMap<_, _> = results.collect();
         durable.retain(|number| history.records[*number].source.is_none_or(|input| last_results[&input] == *number));

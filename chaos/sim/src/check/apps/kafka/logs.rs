@@ -27,7 +27,7 @@ pub(super) fn check_idempotence(evidence: &Evidence<'_>) -> Vec<String> {
         log.iter().for_each(|(offset, number)| offsets.entry(*number).or_default().push(offset));
         for (number, offsets) in offsets {
             let record = &evidence.history.records[number];
-            let copies_max = if evidence.has_failover { record.sent_to.len() } else { 1 };
+            let copies_max = if evidence.may_lose() { record.sent_to.len() } else { 1 };
             if record.producer_id.is_some() && offsets.len() > copies_max && !evidence.may_be_copied(record) {
                 found.push(format!("record {number} is at the offsets {offsets:?}: {record:?}"));
             }

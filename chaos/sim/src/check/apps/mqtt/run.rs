@@ -65,7 +65,7 @@ impl<'a> Run<'a> {
                 && operation.end_step.is_none_or(|end| confirmed.opened_step <= end)
                 && !self.is_replicated(confirmed, operation.start_step)
         });
-        (!may_be_undone).then_some(confirmed)
+        (!may_be_undone || self.operations.is_lossless).then_some(confirmed)
     }
 
     pub(super) fn is_durable_by(&self, request: &Request, moment: Moment) -> bool {
