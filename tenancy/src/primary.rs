@@ -215,7 +215,7 @@ impl PrimaryRecord {
             Some(to) if home != self.home => Box::new(auto.moved(to, None)),
             _ => Box::new(auto.clone()),
         });
-        let copies = self.copies.map(|copies| match home == self.home {
+        let copies = self.copies.map(|copies| match home == self.home || home.is_none() {
             _ if term > self.term => {
                 copies.after_failover((self.term, term), copies.failover_gap(writer_number), now_ms)
             }
