@@ -61,11 +61,10 @@ impl<'a> Evidence<'a> {
     /// again before it had rejoined. Its tail stays in place then, which ADR 0065 lists as a limit.
     pub(super) fn is_in_revived_tail(&self, offset: i64, record: RecordNumber, fetch: &Fetch) -> bool {
         let region = fetch.trip.region;
-        let Some((writer, _)) = self.history.records[record].stored_at.filter(|at| at.0 != region && at.1 == offset)
-        else {
-            return false;
-        };
-        let has_returned = self.moves.iter().any(|(to, step)| *to == writer && *step > fetch.trip.sent);
+        // No response names the writer if the region has failed before it could confirm this copy of the record.
+        let writer = self.history.records[record].stored_at.filter(|at| at.1 == offset).map(|at| at.0);
+        let may_have_written = |other: usize| other != region && writer.is_none_or(|writer| writer == other);
+        let has_returned = self.moves.iter().any(|(to, step)| may_have_written(*to) && *step > fetch.trip.sent);
         let next = fetch.records.range(offset..).next().map_or(fetch.offsets.end, |(next, _)| *next);
         let crosses_gap = next.abs_diff(offset) > tenancy::ELECTION_GAP / 2;
         self.history.has_copies && self.may_lose() && has_returned && crosses_gap
