@@ -95,6 +95,10 @@ impl TopicLog {
         DedupCheck { is_duplicate: result == DedupResult::Duplicate, has_name_conflict }
     }
 
+    pub(crate) fn count_late_if_resent(&mut self, sequence: Sequence<'_>) {
+        self.state.dedup.count_late_if_resent(sequence);
+    }
+
     pub(crate) fn rewind_if_reused(&mut self, sequence: Sequence<'_>, was_delayed: impl FnOnce(Arrival) -> bool) {
         self.state.dedup.rewind_if_reused(sequence, was_delayed);
     }

@@ -17,6 +17,8 @@
 //!   the name had expired, deduplication was off, or [`Dedup::rewind_if_reused`] accepted it.
 //! - I7  a reconnecting producer may have got its last id from a region that lacked some of our entries. Its first new message
 //!   then lowers both ids, which is the one exception to I1.
+//! - I8  a late message can be published between its producer's connection and its resend. Despite I5, it then counts for a message
+//!   that is not newer, until the producer has sent a new one.
 
 mod history;
 
@@ -174,6 +176,17 @@ impl Dedup {
             state.pushed = before;
             state.persisted = before;
             state.chunk = None;
+        }
+    }
+
+    /// Called before [`Dedup::push`] for a producer that has reconnected to the primary of exact copies (I8).
+    pub(crate) fn count_late_if_resent(&mut self, sequence: Sequence<'_>) {
+        if let Some(state) = self.producers.get_mut(sequence.producer)
+            && state.first_ms.is_none()
+            && state.aside >= Some(sequence.highest)
+            && state.aside_ms >= sequence.published_ms
+        {
+            self.producer_connected(sequence.producer);
         }
     }
 

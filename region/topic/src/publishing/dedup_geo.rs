@@ -25,6 +25,9 @@ pub(super) fn deduplicate(
     links: &Links,
 ) -> DedupCheck {
     let has_reconnected = producer.epoch > 0;
+    if has_reconnected && log.is_copy_primary() {
+        log.count_late_if_resent(sequence);
+    }
     if has_reconnected && !links.out.is_empty() {
         log.rewind_if_reused(sequence, |arrival| was_delayed(links, arrival));
     }

@@ -195,6 +195,24 @@ fn a_message_that_its_producer_has_sent_again_is_held() {
 }
 
 #[test]
+fn a_connected_producer_that_resends_a_published_late_message_does_not_store_it_again() {
+    let mut regions = copied(|policies| {
+        policies.retention = Some(Retention::new(-1, -1));
+        policies.deduplication_enabled = Some(true);
+    });
+    lose(&mut regions, &["retried"]);
+    regions.brokers[WEST].close(1);
+    regions.brokers[WEST].connect(1);
+    regions.brokers[WEST].produce(1, CommandProducer { epoch: Some(1), ..named(1, "p") });
+    reconnect(&mut regions);
+
+    regions.brokers[WEST].publish(1, 0, "retried");
+    regions.brokers[WEST].publish(1, 1, "new");
+    assert_eq!(read(&mut regions, WEST, 5), ["retried", "new"]);
+    assert_eq!(regions.brokers[WEST].alarms, [""; 0]);
+}
+
+#[test]
 fn a_late_transaction_is_published_whole_unless_it_has_acknowledged_input() {
     let mut regions = pipeline();
     let with_input = process(&mut regions, 0, "A");
