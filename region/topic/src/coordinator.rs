@@ -7,6 +7,7 @@
 use crate::call::reply::{fail, reply};
 use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved, respond_to_producer};
 use crate::data_path::DataPath;
+use crate::log::TopicLog;
 use crate::log::requests;
 use crate::log::requests::Completion;
 use crate::table_log::{TableLoad, TableWriter};
@@ -226,7 +227,7 @@ impl CoordinatorHost {
         match self.0.as_deref_mut() {
             Some(State::Loading { id, load, .. }) => {
                 let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
-                let opened = table.and_then(|table| start(*id, table, path.log.name(), env));
+                let opened = table.and_then(|table| start(*id, table, &path.log, env));
                 let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));
                 self.finish_loading(state, env);
             }
@@ -256,8 +257,9 @@ impl CoordinatorHost {
     }
 }
 
-fn start(id: u64, table: Table, topic: &base::TopicName, env: &TopicEnv<'_>) -> Result<State, CorruptEntry> {
+fn start(id: u64, table: Table, log: &TopicLog, env: &TopicEnv<'_>) -> Result<State, CorruptEntry> {
     let core = env.core;
+    let topic = log.name();
     let mut coordinator = Box::new(if topic.is_txn_log() {
         let namespace = topic.namespace().clone();
         let former = core.former_copies(&namespace).map(|former| former.copies);
@@ -273,7 +275,11 @@ fn start(id: u64, table: Table, topic: &base::TopicName, env: &TopicEnv<'_>) -> 
         producers.check_namespaces(core.known_revision(), |namespace| core.deleted_up_to(namespace));
     }
     let review = Review::new(&producers, env);
-    Ok(State::Running { coordinator, producers, writer: TableWriter::default(), review, confirm_at: None })
+    let mut writer = TableWriter::default();
+    if log.is_copy_primary() && coordinator.stats(env.now).unfinished > 0 {
+        writer.confirm_replay_again(coordinator.table_mut(), log);
+    }
+    Ok(State::Running { coordinator, producers, writer, review, confirm_at: None })
 }
 
 fn corrupt(id: u64, error: CorruptEntry, env: &mut TopicEnv<'_>) -> State {

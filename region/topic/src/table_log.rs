@@ -139,6 +139,13 @@ pub(crate) struct TableWriter {
 }
 
 impl TableWriter {
+    /// Lets the replayed entries wait like new ones. The previous owner may have stored them without reaching the standbys.
+    pub(crate) fn confirm_replay_again(&mut self, table: &mut Table, log: &TopicLog) {
+        table.await_confirmation_of_replay();
+        let end_index = log.state().next_index;
+        self.in_flight.push_back(InFlight { end_index, version: Version::default(), awaited: None, frees: None });
+    }
+
     /// Confirms the entries that have become durable.
     pub(crate) fn confirm(&mut self, table: &mut Table, log: &mut TopicLog, env: &TopicEnv<'_>) {
         while let Some(done) = self.in_flight.pop_front_if(|first| first.end_index <= log.state().next_index) {

@@ -63,6 +63,8 @@ pub struct Table {
     joins_next_write: bool,
     taken: Version,
     durable: Version,
+    /// The replayed rows, which have the default version, wait for a confirmation.
+    is_replay_unconfirmed: bool,
     /// Bytes of writes since the last snapshot started.
     log_bytes: u64,
     /// The size of the rows when the last snapshot started.
@@ -83,6 +85,7 @@ impl Table {
             joins_next_write: false,
             taken: Version(0),
             durable: Version(0),
+            is_replay_unconfirmed: false,
             log_bytes: 0,
             snapshot_row_bytes: 0,
             snapshot_bytes_min,
@@ -226,12 +229,18 @@ impl Table {
         Some(LogEntry { version, bytes: bytes.into(), starts_snapshot, ends_snapshot: self.snapshot.is_none() })
     }
 
+    /// Makes the replayed entries count as durable only after the next [`Self::confirm`].
+    pub fn await_confirmation_of_replay(&mut self) {
+        self.is_replay_unconfirmed = true;
+    }
+
     /// Records that the entries up to this one are durable.
     pub fn confirm(&mut self, version: Version) {
+        self.is_replay_unconfirmed = false;
         self.durable = self.durable.max(version);
     }
 
     pub fn is_durable(&self, version: Version) -> bool {
-        version <= self.durable
+        version <= self.durable && !self.is_replay_unconfirmed
     }
 }

@@ -413,18 +413,23 @@ fn a_new_primary_drops_the_duplicates_of_the_former_ones_producers() {
     assert_eq!(read(&mut regions, WEST, 5), ["a", "b", "c"]);
 }
 
+/// Sets a largest loss of 0.
+fn allow_no_loss(regions: &mut Regions) {
+    let voters = ["east", "west", "witness"].map(|name| base::RegionName::parse(name).unwrap()).into();
+    let auto = AutoFailover::start(None, FailoverSettings { timeout_ms: 60_000, max_loss_s: Some(0), voters }, 1);
+    let record = regions.brokers[EAST].broker.core.directory.primary(&namespace()).unwrap();
+    let record = record.with_auto_failover(&region(EAST), auto.unwrap()).unwrap();
+    regions.brokers[EAST].put(keys::primary_key(&namespace()), &record);
+    run(regions, 1);
+}
+
 #[test]
 fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open_transaction() {
     let mut regions = retaining();
-    let voters = ["east", "west", "witness"].map(|name| base::RegionName::parse(name).unwrap()).into();
-    let auto = AutoFailover::start(None, FailoverSettings { timeout_ms: 60_000, max_loss_s: Some(0), voters }, 1);
     let east = &mut regions.brokers[EAST];
     txn_fixture::enable(east);
     let txn = Txn::begin(east);
-    let record = east.broker.core.directory.primary(&namespace()).unwrap();
-    let record = record.with_auto_failover(&region(EAST), auto.unwrap()).unwrap();
-    regions.brokers[EAST].put(keys::primary_key(&namespace()), &record);
-    run(&mut regions, 1);
+    allow_no_loss(&mut regions);
 
     regions.hold_entries = true;
     regions.publish(EAST, &["a"]);

@@ -1,6 +1,6 @@
 //! Tests of the transaction log: transactions are whole after a failover, and outlast a switchover.
 
-use super::{connect_producer, fail_over, read, retaining, switch_over};
+use super::{allow_no_loss, connect_producer, fail_over, read, retaining, switch_over};
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use crate::topic_tests::txn_fixture::{self, CONTROL, Txn};
@@ -86,6 +86,27 @@ fn a_commit_whose_record_is_lost_leaves_nothing() {
     txn.commit(&mut regions.brokers[EAST]);
     fail_over(&mut regions);
     assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b"]);
+}
+
+#[test]
+fn with_no_loss_a_restarted_primary_shows_no_commit_that_the_standby_lacks() {
+    let mut regions = pipeline();
+    let txn = process(&mut regions, 0, "A");
+    run(&mut regions, 1);
+    allow_no_loss(&mut regions);
+    regions.hold_entries = true;
+    assert!(!txn.try_end(&mut regions.brokers[EAST], TxnAction::Commit));
+    run(&mut regions, 1);
+
+    regions.cut();
+    regions.held.clear();
+    regions.brokers[EAST].restart();
+    regions.connect();
+    run(&mut regions, 6);
+    assert_eq!(read(&mut regions, EAST, 5), ["a", "b"]);
+    regions.release();
+    run(&mut regions, 6);
+    assert_eq!(regions.texts(EAST, 5), ["A"]);
 }
 
 #[test]
