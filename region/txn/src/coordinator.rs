@@ -19,6 +19,7 @@
 //! **Tests**  `coordinator/tests.rs`; `chaos/sim` checks atomicity and isolation in whole regions.
 
 mod delegation;
+mod foreign;
 mod id_store;
 mod outcomes;
 mod own_log;
@@ -38,6 +39,7 @@ use api::txn_log::{self, DelegatedReply, LogSignal};
 use base::{Mono, NamespaceName, Now, RegionId, Tenure, TxnId};
 use delegation::Delegating;
 pub use delegation::TenureOf;
+use foreign::AwaitedTxns;
 use outcomes::Outcomes;
 use own_log::InLog;
 pub use own_log::OwnLog;
@@ -101,6 +103,7 @@ pub struct Coordinator {
     unfinished: BTreeMap<u64, Transaction>,
     timers: BTreeSet<(Mono, u64)>,
     outcomes: Outcomes,
+    awaited: AwaitedTxns,
     quotas: Quotas,
     /// Set by [`Producers::open`].
     accounts: Accounts,
@@ -145,6 +148,7 @@ impl Coordinator {
             id,
             region,
             outcomes: Outcomes::open(&table, own_log.is_some()),
+            awaited: AwaitedTxns::default(),
             own_log,
             table,
             unfinished: BTreeMap::new(),
@@ -242,7 +246,7 @@ impl Coordinator {
 
     /// Adds topics or subscriptions, on which the caller has the permission, and responds once each has registered.
     pub fn add(&mut self, call: &Call, id: TxnId, members: &[Member], tenure_of: TenureOf<'_>, now: Now) {
-        let Some(mut txn) = self.take_for(call, id, None) else { return };
+        let Some(mut txn) = self.take_for(call, id, None, now) else { return };
         match self.add_members(&mut txn, members, tenure_of, now) {
             Ok(()) => {
                 let responses = txn.await_registrations(call.requester, members);
@@ -287,7 +291,7 @@ impl Coordinator {
 
     /// Commits or aborts. Repeating the request gives the same result.
     pub fn end(&mut self, call: &Call, id: TxnId, outcome: Outcome, now: Now) {
-        let Some(mut txn) = self.take_for(call, id, Some(outcome)) else { return };
+        let Some(mut txn) = self.take_for(call, id, Some(outcome), now) else { return };
         if txn.is_open() && now.mono >= txn.expires {
             self.time_out(&mut txn, now);
         } else if txn.is_open() {
@@ -303,9 +307,12 @@ impl Coordinator {
     }
 
     /// Takes an unfinished transaction that the caller may act on; otherwise responds. `wanted` is the outcome that it asks for.
-    fn take_for(&mut self, call: &Call, id: TxnId, wanted: Option<Outcome>) -> Option<Transaction> {
+    fn take_for(&mut self, call: &Call, id: TxnId, wanted: Option<Outcome>, now: Now) -> Option<Transaction> {
         let to = call.requester;
         let key = self.key_of(id);
+        let is_other_region = |region: RegionId| region != self.region && region != RegionId(0);
+        let is_foreign_for_client =
+            matches!(to, Requester::Client { .. }) && rows::region_of(id.sequence).is_some_and(is_other_region);
         let owner = self.unfinished.get(&key).map(|txn| &txn.header.owner);
         let error = match (owner, Outcomes::get(&self.table, key)) {
             _ if self.deferred_count >= DEFERRED_MAX => self.check_backlog().err()?,
@@ -318,6 +325,10 @@ impl Coordinator {
                 return None;
             }
             (None, Some(Outcome::Commit)) => wrong_outcome(id, Outcome::Abort),
+            (None, None) if is_foreign_for_client && self.awaited.may_arrive(id, now.mono) => {
+                let text = format!("transaction {id} began in another region, and has not arrived here; try again");
+                (ErrorCode::CoordinatorNotFound, text)
+            }
             (None, known) => {
                 let result = match known {
                     Some(_) if wanted == Some(Outcome::Abort) => Ok(()),

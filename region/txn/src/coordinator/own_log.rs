@@ -139,10 +139,17 @@ impl Coordinator {
             txn.header.tenure = copies.tenure;
             txn.version = self.table.write(&[Change::Put(&txn_key(txn.key), &txn.header.encode())]);
         }
+        self.offer_for_adoption(txn, now);
+    }
+
+    /// The client of a transaction that began before a move may continue it through this region's coordinator.
+    fn offer_for_adoption(&mut self, txn: &mut Transaction, now: Now) {
         let began_elsewhere = txn.id.coordinator != self.id && rows::region_of(txn.id.sequence) != Some(self.region);
         if let Some(in_log) = txn.in_log.as_mut().filter(|_| began_elsewhere) {
             in_log.adopter = Some(self.region);
-            txn.retry(now, &mut self.effects);
+            let mut requests = Vec::new();
+            txn.retry(now, &mut requests);
+            self.defer_all(txn.created, requests);
         }
     }
 
@@ -173,7 +180,13 @@ impl Coordinator {
             Some(txn) => txn,
             None if ended.is_none() && may_begin => {
                 self.stats.created_total += 1;
-                self.insert(key, Header { tenure: copies.tenure, ..Header::of_delegation(delegation) }, &[], now)
+                let has_moved = delegation.tenure < copies.tenure;
+                let header = Header { tenure: copies.tenure, ..Header::of_delegation(delegation) };
+                let mut txn = self.insert(key, header, &[], now);
+                if has_moved {
+                    self.offer_for_adoption(&mut txn, now);
+                }
+                txn
             }
             None => {
                 // I3

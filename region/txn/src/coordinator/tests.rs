@@ -166,6 +166,19 @@ fn i3_an_unknown_transaction_is_reported_only_after_a_write() {
 }
 
 #[test]
+fn a_transaction_of_another_region_is_unknown_only_after_a_log_has_had_time_to_announce_it() {
+    let mut fixture = Fixture::new();
+    let txn = TxnId { coordinator: 2, sequence: super::rows::in_region(5, RegionId(9)) };
+    let requester = Requester::Client { conn: api::io::ConnId(1), request_id: 1, kind: api::txn::TxnActionKind::End };
+    let call = Call { requester, ..call("app") };
+    fixture.coordinator.end(&call, txn, Outcome::Commit, fixture.now);
+    assert_eq!(fixture.effects(), ["CoordinatorNotFound"]);
+    fixture.advance(super::foreign::WAIT_TIME.as_secs() * 1_000);
+    fixture.coordinator.end(&call, txn, Outcome::Commit, fixture.now);
+    assert_eq!(fixture.store(), ["TxnNotFound"]);
+}
+
+#[test]
 fn i4_ids_grow_through_restarts_and_the_loss_of_the_table() {
     let mut fixture = Fixture::new();
     let first = fixture.begin();
