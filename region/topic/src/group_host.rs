@@ -69,6 +69,10 @@ impl GroupHost {
             let is_stable = matches!(call.request.isolation, Isolation::Stable);
             return call.fail(if is_stable { GroupError::UnstableOffsets } else { GroupError::Unavailable }, env.out);
         }
+        // The request does not name its transaction, and the one that is open here may have committed in the former primary.
+        if matches!(call.request.isolation, Isolation::InTransaction(_)) && log.is_recovering() {
+            return call.fail(GroupError::Unavailable, env.out);
+        }
         let end = log.chain().last_confirmed();
         if log.is_copy_standby() && matches!(self.0.as_deref(), Some(State::Running { loaded, .. }) if *loaded < end) {
             self.0 = Some(Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() }));

@@ -260,6 +260,12 @@ impl TopicLog {
         self.last_before(self.txns.as_used().and_then(Participant::first_unstable))
     }
 
+    /// The position after which a subscription to new messages starts. It gets an open transaction whole. The entries that wait for
+    /// the standbys are not new: that can be all of them when the topic opens.
+    pub(crate) fn latest_start(&self) -> Position {
+        self.last_before(self.txns.as_used().and_then(Participant::first_uncommitted))
+    }
+
     /// The last entry that links may send.
     pub(crate) fn sendable_end(&self) -> Position {
         match self.copy_role() {

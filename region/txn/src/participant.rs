@@ -31,7 +31,7 @@ mod replicated;
 mod tests;
 
 pub use acks::{PendingAcks, Remaining, TxnAck, intersect};
-pub use copied::{hides_entries_up_to, is_open_in, is_txn_record, open_after};
+pub use copied::{has_open_without_log, hides_entries_up_to, is_open_in, is_txn_record, open_after};
 pub use journal::Notice;
 pub use positions::{PositionSet, Run};
 pub use preparation::{is_other_log_key, other_log_record, other_logs};
@@ -125,7 +125,12 @@ impl Participant {
 
     /// The position from which nothing may be read, because a transaction is open or undecided there, or a standby lacks it.
     pub fn first_unstable(&self) -> Option<Position> {
-        self.first_open().into_iter().chain(self.replicated.first_undecided).chain(self.first_unconfirmed()).min()
+        self.first_uncommitted().into_iter().chain(self.first_unconfirmed()).min()
+    }
+
+    /// The first entry of a transaction that is open, in this region or in another.
+    pub fn first_uncommitted(&self) -> Option<Position> {
+        self.first_open().into_iter().chain(self.replicated.first_undecided).min()
     }
 
     /// The position from which not even uncommitted entries may be read.

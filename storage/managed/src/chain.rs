@@ -78,6 +78,8 @@ pub struct Chain {
     trimmed_bytes: u64,
     /// The last entry of any freed ledger.
     freed: Position,
+    /// A copy may never have had the entries up to here that precede its first one.
+    skipped: Position,
     lost: LazyBox<LostEntries>,
     /// The index of the message after `last`; 0 while it is unknown.
     next_index: u64,
@@ -94,6 +96,7 @@ impl Chain {
             trimmed_ranks: 0,
             trimmed_bytes: 0,
             freed: record.freed,
+            skipped: Position::EARLIEST,
             lost: LazyBox::default(),
             next_index: 0,
         };
@@ -222,7 +225,21 @@ impl Chain {
     /// The last entry that is no longer readable; after ledgers were freed, some earlier ones still are. While a trim waits for its
     /// commit, it is ahead of [`crate::RecordStore::trimmed_up_to`].
     pub fn dropped_up_to(&self) -> Position {
+        let deleted = self.deleted_up_to();
+        if self.skipped <= deleted {
+            return deleted;
+        }
+        let before_first = self.at(self.start_rank()).map_or(Position::LATEST, Position::previous);
+        deleted.max(self.skipped.min(before_first))
+    }
+
+    /// Like [`Self::dropped_up_to`], for the entries that this log has had.
+    pub fn deleted_up_to(&self) -> Position {
         self.trimmed.max(self.freed)
+    }
+
+    pub(crate) fn set_skipped(&mut self, last: Position) {
+        self.skipped = last;
     }
 
     /// Whether this position is before the first readable entry, in a freed ledger, or lost.

@@ -460,6 +460,24 @@ fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open
 }
 
 #[test]
+fn with_no_loss_a_new_subscription_to_a_reopened_topic_starts_at_the_end() {
+    let mut regions = retaining();
+    regions.publish(EAST, &["old"]);
+    allow_no_loss(&mut regions);
+    regions.cut();
+    regions.brokers[EAST].topic_op(TopicOp::Unload);
+    run(&mut regions, 2);
+    regions.brokers[EAST].connect(2);
+    regions.brokers[EAST].subscribe(2, CommandSubscribe::default());
+    regions.brokers[EAST].flow(2, 10);
+    regions.connect();
+    run(&mut regions, 6);
+    connect_producer(&mut regions, EAST);
+    regions.publish(EAST, &["new"]);
+    assert_eq!(regions.texts(EAST, 2), ["new"]);
+}
+
+#[test]
 fn a_standby_that_hears_of_a_compaction_and_its_trim_at_once_keeps_the_values_until_the_primary_deletes_them() {
     let mut regions = copied(|_| ());
     let metadata = MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() };

@@ -94,6 +94,7 @@ impl TopicLog {
             let before = self.compacted.summary().copied();
             self.with_compacted(now, |log, submit| log.adopt(set.as_ref(), submit));
             self.needs_wake |= self.compacted.summary().copied() != before; // Wakes the consumers.
+            self.mark_skipped();
         }
     }
 

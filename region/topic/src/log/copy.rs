@@ -24,7 +24,7 @@ use managed::{CursorError, ProgressRule, ProgressSide, RecordChange, TrimHolder}
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use txn::participant::open_after;
+use txn::participant::has_open_without_log;
 use wire::region::CopyOffer;
 
 /// Durable cursors of links are named by this prefix and the remote region.
@@ -144,6 +144,11 @@ impl TopicLog {
         self.copy_role().is_some_and(|role| !role.is_primary)
     }
 
+    /// Whether the transactions that are open here may have ended before a failover.
+    pub(crate) fn is_recovering(&self) -> bool {
+        self.is_copy_primary() && self.awaits_commits()
+    }
+
     /// False while the topic must keep its state, because another region is or may become the primary.
     pub(crate) fn may_change(&self, core: &BrokerContext) -> bool {
         self.copy_role()
@@ -159,7 +164,7 @@ impl TopicLog {
     /// A replica becomes a standby's copy only when this region's coordinators have ended their transactions in it. The committed
     /// entries are then part of its tail.
     fn must_end_own_txns(&self, role: CopyRole) -> bool {
-        !role.is_primary && open_after(&self.ledger).is_some() && self.is_replica()
+        !role.is_primary && has_open_without_log(&self.ledger) && self.is_replica()
     }
 
     /// Whether the log has had a role, at any time.
@@ -207,6 +212,7 @@ impl TopicLog {
             self.ledger.stop_sharing_progress();
         }
         let primary = self.decode_record(PRIMARY_KEY);
+        self.mark_skipped();
         let Some(copy) = &mut self.copy else { return self.load_common_part(env) };
         copy.primary = primary;
         if !copy.role.is_primary {
@@ -234,6 +240,7 @@ impl TopicLog {
     pub(crate) fn follow_primary_view(&mut self, now: Now, view: PrimaryView) {
         let Some(copy) = &mut self.copy else { return };
         copy.primary = Some(view);
+        self.mark_skipped();
         if self.undecided().is_some_and(|(first, _)| first <= view.decided()) {
             self.decide_up_to(view.decided());
         }
@@ -245,6 +252,18 @@ impl TopicLog {
             deleted.unwrap_or(Position::EARLIEST).max(view.state.trimmed),
             &mut self.ledger_fx,
         );
+    }
+
+    /// Marks the entries that a primary had deleted before this copy began. Readers then look for them in the compacted log.
+    pub(super) fn mark_skipped(&mut self) {
+        let view = self.primary_view().or_else(|| self.decode_record(PRIMARY_KEY));
+        let Some(view) = view else { return self.ledger.set_skipped(Position::EARLIEST) };
+        // A later primary may have deleted less than the one that this log was copied from.
+        let trimmed = self.ledger.store().trimmed_up_to();
+        let was_never_stored = |first: Position| first > trimmed && !self.ledger.chain().contains(first);
+        let copied_values = self.compacted.summary().filter(|summary| summary.first.is_some_and(was_never_stored));
+        let horizon = copied_values.map_or(Position::EARLIEST, |summary| summary.horizon);
+        self.ledger.set_skipped(view.state.dropped.max(horizon));
     }
 
     /// Whether a primary has compacted entries that this log still has, and this log has never been compacted.
@@ -362,7 +381,9 @@ impl TopicLog {
             view.map_or_else(|| remove(PRIMARY_KEY), PrimaryView::to_record),
             start.map_or_else(|| remove(TENURE_KEY), |start| put(TENURE_KEY, &start)),
         ];
-        self.write_owner_records(Requester::Rejoin, now, changes)
+        let ticket = self.write_owner_records(Requester::Rejoin, now, changes)?;
+        self.mark_skipped();
+        Ok(ticket)
     }
 
     pub(crate) fn delay_compaction(&mut self, until: Mono) {
@@ -440,7 +461,7 @@ impl TopicLog {
         let stored = self.decode_record::<TenureStart>(TENURE_KEY).map(|start| start.ends).unwrap_or_default();
         let written = chain.ledgers().filter(|info| info.entries > 0);
         let in_chain = written.map(|info| Position::new(info.ledger, info.entries.cast_signed() - 1));
-        stored.into_iter().chain(in_chain).chain([chain.dropped_up_to(), chain.last_stored()])
+        stored.into_iter().chain(in_chain).chain([chain.deleted_up_to(), chain.last_stored()])
     }
 
     pub(super) fn decode_record<T: DeserializeOwned>(&self, key: &[u8]) -> Option<T> {

@@ -163,7 +163,6 @@ impl TopicLog {
 
     /// The mark-delete that makes `start` the next entry read. A time must be searched for instead.
     ///
-    /// The latest position is the stable one, so that an open transaction is delivered whole.
     /// On a compacted topic it may lie before the first ledger; a cursor then starts at that ledger.
     pub(crate) fn mark_delete_for(&self, start: StartAt) -> Position {
         let is_foreign =
@@ -182,9 +181,9 @@ impl TopicLog {
         let last = self.ledger.chain().last_confirmed();
         let wanted = match start {
             StartAt::Earliest => first,
-            StartAt::Latest | StartAt::Time(_) => self.stable_position(),
+            StartAt::Latest | StartAt::Time(_) => self.latest_start(),
             StartAt::Position(position) if position == Position::EARLIEST => first,
-            StartAt::Position(position) if position >= Position::LATEST => self.stable_position(),
+            StartAt::Position(position) if position >= Position::LATEST => self.latest_start(),
             StartAt::Position(position) => self.ledger.chain().previous(position),
             StartAt::After(position) => position,
         };

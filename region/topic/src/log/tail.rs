@@ -167,7 +167,7 @@ impl TopicLog {
     /// The cut that the log has not completed. A region that has taken over meanwhile keeps what it still has.
     pub(crate) fn unfinished_cut(&self) -> Option<Position> {
         let cut = self.tail_state().cut.filter(|_| self.is_copy_standby())?;
-        let end = self.chain().last_stored().max(self.chain().dropped_up_to());
+        let end = self.chain().last_stored().max(self.chain().deleted_up_to());
         // A replica that is being converted has this region's entries of the same tenure.
         let own = self.state.origin_index.own();
         let is_earlier =

@@ -96,6 +96,11 @@ fn check_batch(
     if batch.publish.is_transactional {
         let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
         txn = Some(log.txns().check_producer(producer, Access::Publish, role)?);
+        // The batch does not name its transaction, and the one that is open here may have committed in the former primary.
+        if log.is_recovering() {
+            let text = format!("topic {} is recovering its transactions after a failover; try again", log.name());
+            return Err((ErrorCode::NotReady, text));
+        }
     }
     check_replicas(log, env.core)?;
     // The topic remembers each idempotent producer, so beyond a minimum a new one needs room in the tenant's memory.

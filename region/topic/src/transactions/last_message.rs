@@ -2,16 +2,19 @@
 //!
 //! The id includes the size of the batch, which the topic knows only of its newest entry. For an earlier one it reads the entry.
 //!
-//! With a largest loss of 0, a topic that has just opened withholds even the entries that clients have seen. Requests for its latest
-//! state wait until the standbys have confirmed those again.
+//! A topic that has just opened can hide entries that clients have seen: with a largest loss of 0 until the standbys have confirmed
+//! them again, and after a failover until their transactions are recovered. Requests for its latest state wait for that.
 
 use crate::call::TopicCall;
+use crate::call::offsets::OffsetsCall;
 use crate::log::TopicLog;
 use crate::log::requests::Requester;
 use crate::log::state::batch_index;
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::TopicOp;
 use api::event::ErrorCode;
+use api::log_command::LogOp;
+use api::offsets::OffsetQuery;
 use base::Position;
 use entry::EntryView;
 use managed::{Entry, Read, ReadError};
@@ -25,6 +28,19 @@ pub(super) struct LastMessageCalls {
     last_at_open: Option<Position>,
 }
 
+fn uses_latest_state(call: &TopicCall) -> bool {
+    match call {
+        TopicCall::Admin { op, .. } => {
+            matches!(op, TopicOp::GetKey { .. } | TopicOp::Delayed(_) | TopicOp::Log(LogOp::Truncate))
+        }
+        // An application may read up to this end to restore its state.
+        TopicCall::Offsets(OffsetsCall { requester: api::requester::Requester::Client { .. }, query }) => {
+            matches!(query, OffsetQuery::Bounds | OffsetQuery::Time(_) | OffsetQuery::LargestTime)
+        }
+        _ => false,
+    }
+}
+
 impl LastMessageCalls {
     pub(super) fn await_confirmation(&mut self, last: Position) {
         self.last_at_open = Some(last);
@@ -33,22 +49,20 @@ impl LastMessageCalls {
     /// Whether the log withholds entries that an earlier owner may have shown.
     fn is_behind(&self, log: &TopicLog) -> bool {
         let confirmed = log.txns().as_used().and_then(Participant::confirmed);
-        self.last_at_open.zip(confirmed).is_some_and(|(last, confirmed)| confirmed < last && log.chain().contains(last))
+        let is_unconfirmed = |(last, confirmed)| confirmed < last && log.chain().contains(last);
+        let has_inherited_txn = log.is_recovering() && log.txns().first_uncommitted().is_some();
+        has_inherited_txn || self.last_at_open.zip(confirmed).is_some_and(is_unconfirmed)
     }
 
     pub(super) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
         let wants_id =
             matches!(call, TopicCall::LastMessage { .. } | TopicCall::Admin { op: TopicOp::LastMessageId, .. });
-        let wants_message = matches!(call, TopicCall::Admin { op: TopicOp::GetKey { .. } | TopicOp::Delayed(_), .. });
-        if (wants_id || wants_message) && self.is_behind(log) {
+        if (wants_id || uses_latest_state(&call)) && self.is_behind(log) {
             if self.waiting.len() < WAITERS_MAX {
                 self.waiting.push(call);
             } else {
-                call.reject(
-                    ErrorCode::NotReady,
-                    "the standby regions have not confirmed the log yet; try again",
-                    env.out,
-                );
+                let reason = format!("topic {} has just opened, and its end is not known yet; try again", log.name());
+                call.reject(ErrorCode::NotReady, &reason, env.out);
             }
             return None;
         }

@@ -7,6 +7,7 @@ use super::Participant;
 use super::records::{self, Record};
 use base::Position;
 use managed::{ManagedLedger, RecordChange};
+use std::collections::BTreeSet;
 
 impl Participant {
     /// `None` for a log without records of transactions.
@@ -56,6 +57,20 @@ pub fn hides_entries_up_to(key: &[u8], last: Position) -> bool {
 /// Whether a transaction is open in the stored records.
 pub fn is_open_in(ledger: &ManagedLedger, txn: base::TxnId) -> bool {
     ledger.cursors().owner_records(&records::txn_key(txn, &[])).next().is_some()
+}
+
+/// Whether the stored records have an open transaction that a region's coordinator ends, and no transaction log.
+pub fn has_open_without_log(ledger: &ManagedLedger) -> bool {
+    let mut registered = BTreeSet::new();
+    let mut with_log = BTreeSet::new();
+    for (key, value) in ledger.cursors().owner_records(records::OPEN) {
+        match Record::decode(key, value) {
+            Some(Record::Registered { txn, .. }) => registered.insert(txn),
+            Some(Record::Log { txn, .. }) => with_log.insert(txn),
+            _ => continue,
+        };
+    }
+    !registered.is_subset(&with_log)
 }
 
 /// The position after which the transactions that are open in the stored records may have entries.

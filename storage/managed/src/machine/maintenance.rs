@@ -295,6 +295,11 @@ impl ManagedLedger {
         self.trim_now(now, fx);
     }
 
+    /// In a copy: the source had deleted the entries up to `last`, so those before the first one here count as dropped. Not durable.
+    pub fn set_skipped(&mut self, last: Position) {
+        self.chain.set_skipped(last);
+    }
+
     /// The end of the ledgers that only [`crate::TrimHolder::Groups`] keeps, if there are any.
     pub fn awaits_groups(&self) -> Option<Position> {
         self.trimmer.awaits_groups().filter(|last| self.chain.info(last.ledger).is_some())

@@ -5,7 +5,7 @@ use super::{connect_producer, copied, fail_over, log, positions, read, retaining
 use crate::fixture::clients::named;
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
-use crate::topic_tests::txn_fixture::Txn;
+use crate::topic_tests::txn_fixture::{self, Txn};
 use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use api::late::{HoldReason, LateOp};
 use base::SubscriptionName;
@@ -13,7 +13,7 @@ use managed::SetName;
 use std::time::Duration;
 use tenancy::Retention;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandProducer, MessageMetadata, ProducerAccessMode};
+use wire::pulsar::{CommandProducer, CommandSubscribe, MessageMetadata, ProducerAccessMode};
 use wire::region::RegionFrame;
 
 fn lose(regions: &mut Regions, texts: &[&str]) {
@@ -153,6 +153,54 @@ fn a_log_that_is_compacted_beyond_its_cut_gets_the_values_that_only_the_primarys
         [EAST, WEST].map(|at| log(&regions, at).compacted().summary().map(|all| (all.entries, all.horizon)));
     assert_eq!((summaries[EAST], summaries[EAST].unwrap().0), (summaries[WEST], 2), "values I1");
     assert!(!has_set(&regions));
+}
+
+#[test]
+fn a_former_primary_whose_whole_log_is_cut_rejoins_although_a_transaction_is_open() {
+    let mut regions = retaining();
+    regions.brokers.iter_mut().for_each(txn_fixture::enable);
+    Txn::begin(&mut regions.brokers[EAST]);
+    run(&mut regions, 2);
+    lose(&mut regions, &["x"]);
+    reconnect(&mut regions);
+    assert!(log(&regions, EAST).copy_role().is_some());
+    assert_eq!(read(&mut regions, EAST, 5), ["x"]);
+}
+
+#[test]
+fn a_rebuilt_replica_serves_the_values_that_only_the_compacted_log_has() {
+    let mut regions = copied(|_| ());
+    for (sequence, key) in (0..).zip(["first", "second"]) {
+        let metadata = MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() };
+        regions.brokers[EAST].send(1, sequence, metadata, key.as_bytes());
+        regions.brokers[EAST].topic_op(TopicOp::Compact);
+        run(&mut regions, 3);
+        if key == "first" {
+            for _ in 0..2 {
+                regions.brokers.iter_mut().for_each(|broker| broker.advance(Duration::from_secs(3_600)));
+                run(&mut regions, 3);
+            }
+            connect_producer(&mut regions, EAST);
+        }
+    }
+    assert_eq!(positions(&regions, EAST).len(), 1);
+    regions.brokers[WEST].topic_op(TopicOp::Delete { force: Force::Yes });
+    run(&mut regions, 25);
+    assert_eq!(log(&regions, WEST).ledger().store().trimmed_up_to(), base::Position::EARLIEST, "the replica is new");
+    switch_over(&mut regions, EAST);
+
+    let start = wire::pulsar::MessageIdData { ledger_id: u64::MAX, entry_id: u64::MAX, ..Default::default() };
+    let reader = CommandSubscribe {
+        durable: Some(false),
+        start_message_id: Some(start),
+        read_compacted: Some(true),
+        ..Default::default()
+    };
+    regions.brokers[WEST].connect(5);
+    regions.brokers[WEST].subscribe(5, reader);
+    regions.brokers[WEST].flow(5, 10);
+    regions.settle();
+    assert_eq!(regions.texts(WEST, 5), ["first", "second"]);
 }
 
 #[test]
