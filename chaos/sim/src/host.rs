@@ -68,6 +68,8 @@ pub(crate) struct Host {
     pub(crate) storage: Storage,
     /// A snapshot of the disk.
     snapshot: Option<Storage>,
+    /// Another one, which was taken together with those of the region's other nodes.
+    region_snapshot: Option<Storage>,
     /// The current disk, while the snapshot is installed instead.
     current_storage: Option<Storage>,
     /// When it last reached the metadata store: about the age of its local view.
@@ -138,6 +140,7 @@ impl Host {
             node,
             storage: Storage::new(options.scale.map_or(1, |scale| scale.disks)),
             snapshot: None,
+            region_snapshot: None,
             current_storage: None,
             last_synced_at: 0,
             clocks: options.clocks[index],
@@ -209,6 +212,19 @@ impl Host {
     pub(crate) fn install_snapshot(&mut self) {
         if let Some(copy) = self.snapshot.take().filter(|_| self.process.is_none()) {
             self.current_storage = Some(std::mem::replace(&mut self.storage, copy));
+        }
+    }
+
+    pub(crate) fn snapshot_with_region(&mut self) {
+        self.region_snapshot = self.process.as_ref().map(|process| self.storage.snapshot(&process.devices));
+    }
+
+    /// Replaces the disks of a stopped node for good.
+    pub(crate) fn restore_with_region(&mut self) {
+        if let Some(copy) = self.region_snapshot.take() {
+            self.storage = copy;
+            self.snapshot = None;
+            self.current_storage = None;
         }
     }
 

@@ -114,14 +114,23 @@ async fn write(admin: TopicAdmin, keys: usize, uses_txns: bool) {
         {
             continue;
         }
+        let mut written = Vec::new();
         for _ in 0..app.range(1, 4) {
             let draft =
                 |_| Draft { key: Some(any_key(&app, region, keys)), is_tombstone: app.percent(20), ..Draft::default() };
-            producer.push(&Vec::from_iter((0..app.range(1, 4)).map(draft)), txn);
+            let batch = Vec::from_iter((0..app.range(1, 4)).map(draft));
+            producer.push(&batch, txn);
+            written.extend(batch);
         }
         let is_accepted = producer.flush().await;
         if let Some(txn) = txn {
             client.end(txn, if is_accepted && app.percent(60) { TxnAction::Commit } else { TxnAction::Abort }).await;
+            // After a move the client may not learn the outcome, so it makes the keys' values certain.
+            let is_in_doubt = app.history().txns[txn].outcome().is_none();
+            if is_in_doubt {
+                producer.push(&written, None);
+                producer.flush().await;
+            }
         }
         app.pause(pause_max).await;
     }

@@ -106,9 +106,13 @@ impl TxnClient {
         let is_in_doubt = commit_step.is_some_and(|step| self.app.operations().may_cut_between(step, u64::MAX));
         // After a move, a region's coordinators learn only of the open transactions (ADR 0065, section 5).
         let ended_step = self.app.history().txns[txn].reports.first().map(|report| report.step);
-        let has_moved = ended_step.is_some_and(|step| self.app.operations().move_between(step, u64::MAX));
+        let may_end_step = commit_step.or(ended_step);
+        let may_be_forgotten = may_end_step.is_some_and(|step| {
+            let operations = self.app.operations();
+            operations.move_between(step, u64::MAX) || operations.is_destroyed_after(self.connected_region, step)
+        });
         let is_forgotten =
-            error == Some(ServerError::TransactionNotFound) && has_moved && self.app.history().has_one_log;
+            error == Some(ServerError::TransactionNotFound) && may_be_forgotten && self.app.history().has_one_log;
         if outcome == Outcome::Aborted && (is_in_doubt || is_forgotten) {
             return outcome;
         }

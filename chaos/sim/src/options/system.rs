@@ -84,6 +84,11 @@ impl Options {
         };
         let mut options = Self::compose(pins.workloads.clone().unwrap_or(drawn_workloads), seed, &shape);
         options.geo.primary = primary;
+        // The guide asks for a largest loss of at least ten round trips.
+        let least_loss_s = u32::try_from((20 * options.link_delay).div_ceil(SECOND)).unwrap_or(u32::MAX);
+        if let Some(auto) = &mut options.geo.primary.auto_failover {
+            auto.max_loss_s = auto.max_loss_s.map(|seconds| if seconds > 0 { seconds.max(least_loss_s) } else { 0 });
+        }
         options.faults_for += 2 * SECOND;
         // The services' checkpoints grow in these longer runs, and an entry must fit into half a file.
         options.file_bytes = options.file_bytes.max(256 << 10);

@@ -16,6 +16,7 @@ use admin::Method;
 use base::Rng;
 use bytes::Bytes;
 use meta_api::{MetaRequest, Write};
+use std::collections::BTreeSet;
 
 /// In a run without other faults, the minimum time before the region is lost.
 const QUIET_PERIOD: Time = 4 * SECOND;
@@ -173,7 +174,10 @@ impl World {
         // Two voters without their ballots leave no majority, and a composed run has no operator who overrules it.
         let is_second_loss =
             !self.lost.is_empty() || self.regions.iter().any(|other| !other.has_ballot() || other.is_emptied());
-        if is_second_loss && self.options.disaster().is_some() {
+        // `geo add-witness` refuses a new disk while a replaced primary has not heard of the election.
+        let terms: BTreeSet<u64> =
+            self.regions[..self.options.regions].iter().map(|own| own.primary_record().term).collect();
+        if (is_second_loss || terms.len() > 1) && self.options.disaster().is_some() {
             return;
         }
         self.operators.has_lost_ballots = true;

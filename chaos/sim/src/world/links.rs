@@ -116,7 +116,7 @@ impl World {
         let Some(end) = self.ends_of(index).into_iter().find(leads_there) else { return };
         let there = self.links[end.link].between[1 - end.side];
         for frame in self.injector.outgoing(there, frame) {
-            let scrambled = self.options.scrambled;
+            let scrambled = if self.awaits_drills() { 0 } else { self.options.scrambled };
             // Frames that belong to no link keep their order.
             let of_link = frame.link().is_some();
             if of_link && self.rng.link.percent(scrambled) {

@@ -202,7 +202,8 @@ impl World {
     /// Schedules watch events for every node, each with its own delay.
     pub(super) fn announce_changes(&mut self, region: usize) {
         let up_to = self.regions[region].changes();
-        let lag = self.options.cluster.watch_lag.max(self.options.meta_delay);
+        let watch_lag = if self.awaits_drills() { 0 } else { self.options.cluster.watch_lag };
+        let lag = watch_lag.max(self.options.meta_delay);
         for host in self.hosts_of(region) {
             let boot = self.hosts[host].boot;
             if self.hosts[host].process.as_ref().is_some_and(|process| process.watched < up_to) {

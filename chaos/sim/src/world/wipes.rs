@@ -55,7 +55,7 @@ impl World {
         if hosts.iter().any(|host| self.hosts[*host].process.is_none()) {
             return;
         }
-        hosts.into_iter().for_each(|host| self.hosts[host].snapshot_disk());
+        hosts.into_iter().for_each(|host| self.hosts[host].snapshot_with_region());
         self.regions[region].snapshot_metadata();
         self.operators.wipe.snapshot_of = Some(region);
     }
@@ -105,7 +105,7 @@ impl World {
         self.history.usage.retain(|(of, _)| *of != region);
         for host in self.hosts_of(region) {
             if has_snapshot {
-                self.hosts[host].install_snapshot();
+                self.hosts[host].restore_with_region();
             } else {
                 self.hosts[host].wipe(&self.options);
             }

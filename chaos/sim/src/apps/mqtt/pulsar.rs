@@ -36,6 +36,8 @@ pub(super) async fn produce(site: Site) {
         while !app.is_healed() {
             let numbers: Vec<usize> = (0..app.range(1, 3)).map(|_| new_message(&site)).collect();
             app.trace(format_args!("mqtt {name} sends {numbers:?}"));
+            // A switchover may have redirected the connection while it was opened.
+            let region = app.route(region);
             for (metadata, payload) in entries(&site, &name, &numbers) {
                 send(&connection, &metadata, &payload).await?;
             }

@@ -38,7 +38,7 @@ const POLICIES: [Policy; 16] = [
     Policy::new("publishRate", Scope::Region, publish_rate),
     Policy::new("dispatchRate", Scope::Region, dispatch_rate),
     Policy::new("subscriptionDispatchRate", Scope::Region, dispatch_rate),
-    Policy::new("replicatorDispatchRate", Scope::Region, dispatch_rate),
+    Policy::new("replicatorDispatchRate", Scope::Region, replicator_rate),
     Policy::new("messageTTL", Scope::Namespace, |app, _| json!(60 * YEAR_MINUTES + app.range(0, 1000))),
     Policy::new("deduplicationSnapshotInterval", Scope::Namespace, |app, _| json!(app.range(1, 5))),
     Policy::new("maxUnackedMessagesPerConsumer", Scope::Namespace, |app, _| json!(app.range(20, 100))),
@@ -63,6 +63,8 @@ impl Policy {
         match self.scope {
             Scope::Namespace | Scope::Region => Some(of_namespace),
             Scope::Offload => layout.options.offload.map(|_| of_namespace),
+            // A compacted topic holds the late messages whose keys have newer ones. Only the workload `compaction` expects that.
+            Scope::Topic if self.name == "compactionThreshold" && layout.may_cut() => None,
             Scope::Topic => {
                 let topic = layout.topics.get(app.index(layout.topics.len()))?;
                 Some(format!("{}/{}?isGlobal=true", topic_path(topic), self.name))
@@ -86,7 +88,17 @@ fn publish_rate(app: &App, _: &Layout) -> Value {
 }
 
 fn dispatch_rate(app: &App, _: &Layout) -> Value {
-    json!({ "dispatchThrottlingRateInMsg": app.range(3, 40), "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 1 })
+    dispatch_rate_of(app.range(3, 40))
+}
+
+/// The clients of a `system` run keep publishing until the standbys have caught up, so there the links must be faster than they are.
+fn replicator_rate(app: &App, layout: &Layout) -> Value {
+    let factor = if layout.options.disaster().is_some() { 30 } else { 1 };
+    dispatch_rate_of(app.range(3, 40) * factor)
+}
+
+fn dispatch_rate_of(messages: u64) -> Value {
+    json!({ "dispatchThrottlingRateInMsg": messages, "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 1 })
 }
 
 /// Sets one policy up to three times, each time in any region.

@@ -52,7 +52,11 @@ pub(crate) fn unconsumed_input(history: &AppHistory) -> Option<String> {
     let input = history.input.as_ref()?;
     let consumers = consumers(history);
     let mut visible = history.of_topic(&input.topic).filter(|(_, message)| history.is_visible(message));
-    let (number, message) = visible.find(|(number, _)| !consumers.contains_key(number))?;
+    // A client cannot learn the outcome of a commit whose response a move has lost.
+    let in_doubt = history.txns.iter().filter(|txn| history.has_one_log && txn.outcome().is_none());
+    let maybe_consumed: BTreeSet<_> = in_doubt.flat_map(|txn| &txn.consumed).collect();
+    let (number, message) =
+        visible.find(|(number, _)| !consumers.contains_key(number) && !maybe_consumed.contains(number))?;
     Some(format!("T4: no committed transaction has consumed message {number}: {message:?}"))
 }
 
