@@ -357,6 +357,14 @@ fn exact_copies_rejoin_after_failovers() {
 }
 
 #[test]
+fn a_region_on_empty_disks_and_a_topic_that_has_just_opened_give_no_wrong_answer() {
+    // A missing namespace over HTTP, twice; a compaction before the standbys have confirmed the log.
+    for seed in [306, 593, 732] {
+        assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
+    }
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

@@ -95,10 +95,19 @@ impl SessionEnv<'_> {
         name.map_or(Ok(()), |name| self.router.limits.take_lookup(self.now, name, &self.router.core.directory))
     }
 
+    /// Precedes the response that something does not exist, on which clients give up. A region on empty disks cannot know that.
+    pub(crate) fn require_complete(&self, namespace: &base::NamespaceName) -> Result<(), BrokerError> {
+        if self.router.core.emptied.contains(namespace) {
+            return Err((ErrorCode::NotReady, context::primary::Routing::Emptied.reason(namespace, true)));
+        }
+        Ok(())
+    }
+
     pub(crate) fn require_namespace(&self, name: &TopicName) -> Result<(), BrokerError> {
         if self.router.core.directory.namespace(name.namespace()).is_some() {
             return Ok(());
         }
+        self.require_complete(name.namespace())?;
         Err((ErrorCode::TopicNotFound, format!("namespace {} does not exist; create it first", name.namespace())))
     }
 
@@ -137,6 +146,7 @@ impl SessionEnv<'_> {
             return Err((ErrorCode::NotAllowed, text));
         }
         if !allowed {
+            self.require_complete(name.namespace())?;
             return Err((ErrorCode::TopicNotFound, format!("Topic {name} does not exist; create it first")));
         }
         if self.router.core.is_surplus_partition(name) {

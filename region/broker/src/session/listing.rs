@@ -111,6 +111,7 @@ fn match_topics(
 ) -> Result<Option<Vec<String>>, BrokerError> {
     let ListTopicsRequest { namespace, domain, pattern } = request;
     if env.router.core.directory.namespace(namespace).is_none() {
+        env.require_complete(namespace)?;
         return Err((ErrorCode::TopicNotFound, format!("namespace {namespace} does not exist; create it first")));
     }
     let found = match found {

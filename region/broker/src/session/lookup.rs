@@ -246,6 +246,7 @@ impl Lookups {
         }
         let creation = directory.effective_of_namespace(name.namespace()).map(|policies| policies.auto_topic_creation);
         let Some(creation) = creation.filter(|creation| may_create && creation.allow_auto_topic_creation) else {
+            env.require_complete(name.namespace())?;
             return Err((ErrorCode::TopicNotFound, String::new()));
         };
         // A topic deleted here is recreated with the partition count it has in other regions.

@@ -31,7 +31,10 @@ pub(super) struct LastMessageCalls {
 fn uses_latest_state(call: &TopicCall) -> bool {
     match call {
         TopicCall::Admin { op, .. } => {
-            matches!(op, TopicOp::GetKey { .. } | TopicOp::Delayed(_) | TopicOp::Log(LogOp::Truncate))
+            matches!(
+                op,
+                TopicOp::GetKey { .. } | TopicOp::Delayed(_) | TopicOp::Compact | TopicOp::Log(LogOp::Truncate)
+            )
         }
         // An application may read up to this end to restore its state.
         TopicCall::Offsets(OffsetsCall { requester: api::requester::Requester::Client { .. }, query }) => {
