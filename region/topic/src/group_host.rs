@@ -220,7 +220,7 @@ impl GroupHost {
         let (has_members, is_behind, missing_in) = match self.0.as_deref()? {
             State::Running { coordinator, replication, .. } => (
                 replication.serves_members(coordinator),
-                target.is_some_and(|to| replication.is_behind(to)),
+                regions::has_unsent_offsets(replication, log.name().namespace(), env.core),
                 regions::missing_offsets(replication, log.name().namespace(), env),
             ),
             State::Loading { .. } | State::Corrupt => (false, target.is_some(), Vec::new()),

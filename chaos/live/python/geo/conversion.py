@@ -142,10 +142,24 @@ def write_in_both(east: Site, west: Site) -> None:
     east.must("geo", "verify", *SCOPE)
 
 
-def convert_again(east: Site, west: Site) -> None:
-    """The protection cannot end while the standby is copying the logs."""
+def commit_behind_a_slow_link(east: Site, west: Site) -> None:
+    """A group in west commits the offset of records that east does not have yet."""
+    kafka(west).create("events")
     east.must("admin", "namespaces", "set-namespace-replication-rate", NAMESPACE, "--msg-dispatch-rate", "1")
+    west.must("admin", "namespaces", "set-namespace-replication-rate", NAMESPACE, "--msg-dispatch-rate", "1")
+    for number in range(5):
+        kafka(west).send("events", values(1, number))
+    with kafka(west).consumer("audit") as consumer:
+        consumer.assign([TopicPartition("events", 0, 0)])
+        consumer.commit(take(consumer, 5)[-1], asynchronous=False)
+
+
+def convert_again(east: Site, west: Site) -> None:
+    """The conversion waits for the standby's offsets. The protection cannot end while the standby is copying the logs."""
+    commit_behind_a_slow_link(east, west)
     protect(east, "--convert")
+    with kafka(east).consumer("audit") as consumer:
+        assert consumer.committed([TopicPartition("events", 0)], TIMEOUT)[0].offset == 5
     west.kill()
     code, output = east.cli("geo", "unprotect", *SCOPE)
     assert code != 0 and "region west is still copying" in output, output

@@ -25,6 +25,7 @@ use tenancy::GeoDurability;
 /// How long a conversion waits for the standbys' acknowledgements.
 const PROGRESS_TIME_MAX: Duration = Duration::from_secs(20);
 const PROGRESS_POLL_INTERVAL: Duration = Duration::from_millis(200);
+const LAG_REMEDY: &str = "run this again when `meridian geo status` shows no lag";
 
 /// How long the final check waits for the standbys' records.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -481,8 +482,13 @@ impl Regions {
         Ok(())
     }
 
-    /// A conversion replaces the standbys' acknowledgements and committed offsets, so the primary must have them first.
-    async fn await_progress_of_standbys(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+    /// A conversion replaces the standbys' acknowledgements and committed offsets, so the primary must have them first. Returns what it
+    /// still lacks after a while.
+    async fn await_progress_of_standbys(
+        &self,
+        namespace: &NamespaceName,
+        wanted: &Protection,
+    ) -> Result<Option<String>, Failure> {
         let deadline = tokio::time::Instant::now() + PROGRESS_TIME_MAX;
         let members = self.topology.namespace_regions(namespace).await?;
         for region in members.into_iter().map(|member| member.name).filter(|name| *name != wanted.primary) {
@@ -490,15 +496,28 @@ impl Regions {
             while matches!(rpc::send(&self.topology, namespace, &query).await, MoveResponse::Drain(drain) if drain.untold > 0)
             {
                 if tokio::time::Instant::now() >= deadline {
-                    return Err(Failure::refused(format!(
-                        "{namespace} is protected, but not converted: region {} has acknowledgements or offsets that the primary \
-                         lacks. Run this again when `meridian geo status` shows no lag",
+                    return Ok(Some(format!(
+                        "region {} has acknowledgements or offsets that the primary lacks",
                         query.region
                     )));
                 }
                 tokio::time::sleep(PROGRESS_POLL_INTERVAL).await;
             }
         }
+        Ok(None)
+    }
+
+    /// A region stops sending the offsets of its Kafka groups when another one becomes the primary.
+    async fn await_progress_of_writers(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+        if primary::newest(&self.topology.namespace_regions(namespace).await?).home.is_some() {
+            return Ok(());
+        }
+        let Some(lacking) = self.await_progress_of_standbys(namespace, wanted).await? else { return Ok(()) };
+        if wanted.converts {
+            return Err(refuse(namespace, lacking, LAG_REMEDY));
+        }
+        let text = format!("{lacking} in {namespace}; their consumers continue from an earlier position, or from none");
+        crate::notice::Notice::InputWarning(&text).emit();
         Ok(())
     }
 
@@ -516,11 +535,16 @@ impl Regions {
         // First, so that a new standby never serves clients itself, and so that the next write gives it the namespace's rates.
         let holds_late_messages = wanted.holds_late_messages;
         let change = ProtectionChange { protected: Some(true), convert, holds_late_messages };
+        self.await_progress_of_writers(namespace, wanted).await?;
         if convert == Some(Convert::Now) {
             let unconverted = ProtectionChange { convert: None, holds_late_messages: None, ..change };
             let (record, _) = primary::change(topology, namespace, Some(&wanted.primary), unconverted).await?;
-            if record.awaits_conversion() {
-                self.await_progress_of_standbys(namespace, wanted).await?;
+            if record.awaits_conversion()
+                && let Some(lacking) = self.await_progress_of_standbys(namespace, wanted).await?
+            {
+                let text =
+                    format!("{namespace} is protected, but not converted: {lacking}\n  what to do: {LAG_REMEDY}");
+                return Err(Failure::refused(text));
             }
         }
         primary::change(topology, namespace, Some(&wanted.primary), change).await?;

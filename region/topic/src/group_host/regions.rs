@@ -69,6 +69,19 @@ pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext)
     (may_serve_kafka && core.serves_kafka()).then_some(to)
 }
 
+/// Whether a region that is about to take over lacks offsets. Without a primary, any region can become that.
+pub(super) fn has_unsent_offsets(
+    replication: &GroupReplication,
+    namespace: &NamespaceName,
+    core: &BrokerContext,
+) -> bool {
+    if core.primary_record(namespace).is_some() {
+        return switchover_target(namespace, core).is_some_and(|to| replication.is_behind(to));
+    }
+    let mut peers = peer_regions(namespace, core).into_iter();
+    peers.any(|region| kafka_region(region, core).is_some() && replication.is_behind(region))
+}
+
 /// The regions that get this region's offsets. A standby sends its own to a primary that has taken over.
 fn targets(namespace: &NamespaceName, role: RegionRole, core: &BrokerContext) -> Vec<RegionId> {
     let mut regions = peer_regions(namespace, core);
