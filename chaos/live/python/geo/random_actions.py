@@ -108,6 +108,8 @@ class Regions:
         add_witness(self.network, self.witness)
 
     def rebuild_replica(self) -> None:
+        # A former primary holds the messages that it never confirmed, and a replica that has some is not deleted.
+        self.primary.must("geo", "late", "drop", *SCOPE)
         self.primary.must("geo", "pause-failover", *SCOPE)
         self.standby.must("admin", "topics", "delete", f"{NAMESPACE}/{next(self.rebuilt_topics)}", "--force", "--rebuild")
         self.primary.must("geo", "resume-failover", *SCOPE)
