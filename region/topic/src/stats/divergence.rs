@@ -22,6 +22,11 @@ use tenancy::FunctionTopic;
 pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> Vec<TopicLink> {
     let mut links = lags(now, path);
     for link in &mut links {
+        if has_lost_replica(&link.region, core, path) {
+            let needed = needed_up_to(None, path);
+            link.lag.messages = link.lag.messages.max(needed.messages);
+            link.lag.bytes = link.lag.bytes.max(needed.bytes);
+        }
         let found = find_divergence(link, core, path);
         if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, path)) {
             link.error = Some(explanation);
@@ -30,6 +35,13 @@ pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> 
         }
     }
     links
+}
+
+/// Whether the link still counts from what the region had confirmed before it lost its disks. Opening the link corrects that.
+fn has_lost_replica(region: &RegionName, core: &BrokerContext, path: &DataPath) -> bool {
+    let sender = path.replication.links.out.get(region).and_then(|link| link.sender.as_ref());
+    let is_open = sender.is_some_and(|sender| sender.phase() == LinkPhase::Streaming);
+    !is_open && core.inventories.emptied_since(path.log.name().namespace(), region).is_some()
 }
 
 /// For each region that has deleted this topic: the messages that would come back if this one took over from it.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::fixture::clients::earliest;
-use api::admin_command::{AdminReply, Force, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use api::log_command::{LogOp, SalvageOp};
 use base::{Position, TopicName};
 use meta_api::{MetaState, Write};
@@ -197,6 +197,27 @@ fn an_empty_standby_takes_no_message_of_an_encrypted_tenant_without_a_key() {
     theirs.namespace.needs.insert(parity::Capability(parity::StateKind::Keys, "a key".to_owned()));
     core.inventories.insert(now, theirs.region, vec![theirs.namespace]);
     assert!(core.admit_rebuild(now, &namespace(), &east).unwrap_err().contains("enable its encryption"));
+}
+
+#[test]
+fn the_status_counts_what_an_empty_standby_had_confirmed_before_its_link_opens() {
+    let unreplicated = |voters: &mut Voters| {
+        let replies = voters.brokers[EAST].command(AdminCommand::Lags { after: None });
+        let [AdminReply::Lags { list, .. }] = &replies[..] else { panic!("{replies:?}") };
+        let (_, links) = list.iter().find(|(topic, _)| topic.to_string() == TOPIC).unwrap();
+        links[0].lag.messages
+    };
+    let mut voters = with_backlog(None);
+    assert_eq!(unreplicated(&mut voters), 0);
+
+    voters.drops = Box::new(|_, to, frame| to == WEST && matches!(frame, RegionFrame::Open { .. }));
+    voters.wipe(WEST);
+    voters.run(TIMEOUT);
+    assert_eq!(unreplicated(&mut voters), 2);
+
+    voters.heal();
+    voters.run(16 * TIMEOUT);
+    assert_eq!(unreplicated(&mut voters), 0);
 }
 
 #[test]
