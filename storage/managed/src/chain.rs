@@ -78,8 +78,8 @@ pub struct Chain {
     trimmed_bytes: u64,
     /// The last entry of any freed ledger.
     freed: Position,
-    /// A copy may never have had the entries up to here that precede its first one.
-    skipped: Position,
+    /// A copy may never have had the entries up to here that precede its first one. Boxed, because most logs are no copies.
+    skipped: Option<Box<Position>>,
     lost: LazyBox<LostEntries>,
     /// The index of the message after `last`; 0 while it is unknown.
     next_index: u64,
@@ -96,7 +96,7 @@ impl Chain {
             trimmed_ranks: 0,
             trimmed_bytes: 0,
             freed: record.freed,
-            skipped: Position::EARLIEST,
+            skipped: None,
             lost: LazyBox::default(),
             next_index: 0,
         };
@@ -226,11 +226,9 @@ impl Chain {
     /// commit, it is ahead of [`crate::RecordStore::trimmed_up_to`].
     pub fn dropped_up_to(&self) -> Position {
         let deleted = self.deleted_up_to();
-        if self.skipped <= deleted {
-            return deleted;
-        }
+        let Some(&skipped) = self.skipped.as_deref().filter(|skipped| **skipped > deleted) else { return deleted };
         let before_first = self.at(self.start_rank()).map_or(Position::LATEST, Position::previous);
-        deleted.max(self.skipped.min(before_first))
+        deleted.max(skipped.min(before_first))
     }
 
     /// Like [`Self::dropped_up_to`], for the entries that this log has had.
@@ -239,7 +237,7 @@ impl Chain {
     }
 
     pub(crate) fn set_skipped(&mut self, last: Position) {
-        self.skipped = last;
+        self.skipped = (last != Position::EARLIEST).then(|| Box::new(last));
     }
 
     /// Whether this position is before the first readable entry, in a freed ledger, or lost.

@@ -213,7 +213,7 @@ fn the_status_counts_what_an_empty_standby_had_confirmed_before_its_link_opens()
     voters.drops = Box::new(|_, to, frame| to == WEST && matches!(frame, RegionFrame::Open { .. }));
     voters.wipe(WEST);
     voters.run(TIMEOUT);
-    assert_eq!(unreplicated(&mut voters), 2);
+    assert_eq!(unreplicated(&mut voters), 3, "retention also keeps the acknowledged message");
 
     voters.heal();
     voters.run(16 * TIMEOUT);
