@@ -22,7 +22,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, SignatureScheme};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
@@ -71,7 +71,8 @@ impl Identity {
     /// # Errors
     /// [`IdentityError`] when a file cannot be read or written, is damaged, or belongs to another region.
     pub fn load_or_create(dir: &Path, region: &RegionName) -> Result<Self, IdentityError> {
-        if !dir.join(KEY).exists() {
+        let key = dir.join(KEY);
+        if !key.try_exists().map_err(|source| IdentityError::File { path: key, source })? {
             create(dir, region)?;
         }
         let ca = read(dir, CA)?;
@@ -95,7 +96,8 @@ impl Identity {
         [CERT, KEY].map(|name| dir.join(name))
     }
 
-    /// Replaces the certificate and key in `dir` with new ones issued by the CA there.
+    /// Replaces the certificate and key in `dir` with new ones issued by the CA there. The files keep their owner, group and
+    /// mode, so a server can still read them after root has renewed them.
     ///
     /// # Errors
     /// [`IdentityError`] when the CA key is missing or does not belong to this region.
@@ -111,9 +113,7 @@ impl Identity {
         })?;
         for (name, text) in [(KEY, key), (CERT, cert)] {
             let path = dir.join(name);
-            let beside = dir.join(name).with_extension("new");
-            let written = remove(&beside).and_then(|()| write_private(&beside, &text));
-            written.and_then(|()| fs::rename(&beside, &path)).map_err(|source| IdentityError::File { path, source })?;
+            replace(&path, &text).map_err(|source| IdentityError::File { path, source })?;
         }
         Ok(())
     }
@@ -273,6 +273,19 @@ fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
+fn replace(path: &Path, text: &str) -> io::Result<()> {
+    let beside = path.with_extension("new");
+    remove(&beside)?;
+    write_private(&beside, text)?;
+    // Only root can change the owner. For another user, the new file stays private.
+    if let Ok(old) = fs::metadata(path)
+        && chown(&beside, Some(old.uid()), Some(old.gid())).is_ok()
+    {
+        fs::set_permissions(&beside, old.permissions())?;
+    }
+    fs::rename(&beside, path)
+}
+
 fn write_private(path: &Path, text: &str) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     file.write_all(text.as_bytes())?;
@@ -332,6 +345,16 @@ mod tests {
         identity.reload(&path, &eu).unwrap();
         assert_ne!(held.certificate(), first, "Identity I1");
         assert_eq!(Identity::load_or_create(&path, &eu).unwrap().fingerprint(), identity.fingerprint());
+    }
+
+    #[test]
+    fn a_renewed_key_stays_readable_for_its_group() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("geo");
+        Identity::load_or_create(&path, &region("eu")).unwrap();
+        fs::set_permissions(path.join(KEY), fs::Permissions::from_mode(0o640)).unwrap();
+        Identity::renew(&path, &region("eu")).unwrap();
+        assert_eq!(fs::metadata(path.join(KEY)).unwrap().mode() & 0o777, 0o640);
     }
 
     #[test]
