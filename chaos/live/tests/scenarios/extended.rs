@@ -254,6 +254,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("geo/auto_failover.py", 70),
     // Clients of five protocols follow a kill, a freeze and a switchover through the shipped HAProxy configuration.
     timed("geo/one_address.py", 60),
+    // That configuration starts while a region's name does not resolve, and follows DNS.
+    waiting("geo/proxy_names.py", 6),
     // A role's rate is shared by protocols and shards, is managed by Kafka's admin client, and reaches a standby and a backup.
     waiting("quotas/roles_in_regions.py", 40),
     // Decompression is billed, and does not delay another tenant.
