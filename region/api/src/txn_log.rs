@@ -62,9 +62,8 @@ pub struct Committed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delegation {
     pub owner: Option<String>,
-    /// Unix milliseconds.
-    pub opened_ms: u64,
-    pub deadline_ms: u64,
+    /// The receiver counts it from the arrival, because its clock may differ. The sender keeps the earlier deadline.
+    pub timeout_ms: u64,
     /// The namespace's tenure when it was delegated.
     pub tenure: Tenure,
 }

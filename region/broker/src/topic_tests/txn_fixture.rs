@@ -99,9 +99,15 @@ fn request(broker: &mut TestBroker, command: impl Into<BaseCommand>) -> Option<u
 pub(super) struct Txn(pub(super) u64);
 
 impl Txn {
-    pub(super) fn begin(broker: &mut TestBroker) -> Self {
+    /// It has no topic yet.
+    pub(super) fn begin_empty(broker: &mut TestBroker) -> Self {
         let txn_ttl_millis = Some(TIMEOUT.as_secs() * 1_000);
-        let id = request(broker, CommandNewTxn { tc_id: Some(0), txn_ttl_millis, ..Default::default() });
+        Self(request(broker, CommandNewTxn { tc_id: Some(0), txn_ttl_millis, ..Default::default() }).unwrap())
+    }
+
+    pub(super) fn begin(broker: &mut TestBroker) -> Self {
+        let txn = Self::begin_empty(broker);
+        let id = Some(txn.0);
         let txnid_most_bits = Some(0);
         let txnid_least_bits = id;
         let request_id = 1;
@@ -117,7 +123,7 @@ impl Txn {
             ..Default::default()
         };
         assert_eq!(request(broker, add), id);
-        Self(id.unwrap())
+        txn
     }
 
     pub(super) fn publish(self, broker: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) {

@@ -112,7 +112,7 @@ impl Coordinator {
 
     fn adopt(&mut self, id: TxnId, namespace: NamespaceName, delegation: Delegation, now: Now) -> Transaction {
         let delegate = Some(Box::new(Delegate { namespace, tenure: delegation.tenure }));
-        let header = Header { delegate, ..Header::of_delegation(delegation) };
+        let header = Header { delegate, ..Header::of_delegation(delegation, now.wall_ms) };
         self.insert(id.sequence, header, &[], now)
     }
 }

@@ -181,7 +181,7 @@ impl Coordinator {
             None if ended.is_none() && may_begin => {
                 self.stats.created_total += 1;
                 let has_moved = delegation.tenure < copies.tenure;
-                let header = Header { tenure: copies.tenure, ..Header::of_delegation(delegation) };
+                let header = Header { tenure: copies.tenure, ..Header::of_delegation(delegation, now.wall_ms) };
                 let mut txn = self.insert(key, header, &[], now);
                 if has_moved {
                     self.offer_for_adoption(&mut txn, now);

@@ -63,12 +63,12 @@ impl Header {
         Self { owner, opened_ms, deadline_ms, outcome: None, producer: None, delegate: None, tenure: Tenure::default() }
     }
 
-    pub(super) fn of_delegation(Delegation { owner, opened_ms, deadline_ms, .. }: Delegation) -> Self {
-        Self::new(owner, opened_ms, deadline_ms)
+    pub(super) fn of_delegation(Delegation { owner, timeout_ms, .. }: Delegation, now_ms: u64) -> Self {
+        Self::new(owner, now_ms, now_ms.saturating_add(timeout_ms))
     }
 
     pub(super) fn delegation(&self, tenure: Tenure) -> Delegation {
-        Delegation { owner: self.owner.clone(), opened_ms: self.opened_ms, deadline_ms: self.deadline_ms, tenure }
+        Delegation { owner: self.owner.clone(), timeout_ms: self.deadline_ms.saturating_sub(self.opened_ms), tenure }
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {

@@ -1,14 +1,14 @@
 //! Tests of the transaction log: transactions are whole after a failover, and outlast a switchover.
 
 use super::{allow_no_loss, connect_producer, fail_over, read, retaining, switch_over};
+use crate::fixture::TOPIC;
 use crate::topic_tests::mirror::run;
 use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use crate::topic_tests::txn_fixture::{self, CONTROL, Txn};
 use link::copy::channel::Chunk;
-use wire::pulsar::CommandEndTxn;
-use wire::pulsar::TxnAction;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{CommandAddPartitionToTxn, CommandEndTxn, TxnAction};
 use wire::region::RegionFrame;
 
 /// East's consumer on connection 2 has received two inputs. The results go to the same topic.
@@ -136,6 +136,22 @@ fn an_open_transaction_outlasts_a_switchover_and_commits_through_either_region()
         let refusal = end(&mut regions, 1 - through, txn, TxnAction::Abort).unwrap();
         assert!(refusal.contains("is committed"), "delegation I2: {refusal}");
     }
+}
+
+#[test]
+fn a_transaction_does_not_time_out_because_the_clock_of_its_log_is_ahead() {
+    let mut regions = pipeline();
+    regions.brokers[WEST].now.wall_ms -= 3_600_000;
+    let txn = Txn::begin_empty(&mut regions.brokers[WEST]);
+    let request = CommandAddPartitionToTxn {
+        txnid_most_bits: Some(0),
+        txnid_least_bits: Some(txn.0),
+        partitions: vec![TOPIC.to_owned()],
+        ..Default::default()
+    };
+    regions.brokers[WEST].send_command(CONTROL, request);
+    run(&mut regions, 1);
+    assert_eq!(end(&mut regions, WEST, txn, TxnAction::Commit), None);
 }
 
 #[test]
