@@ -53,6 +53,8 @@ struct AdminPending {
     deleting: Vec<AdminId>,
     /// Set while the topic is deleted for inactivity: further writes for the transaction that deletes its record.
     inactive: Option<Vec<Write>>,
+    /// The topic's metadata and the reachable replicas of its ledgers are deleted.
+    is_deleted: bool,
     terminating: Vec<AdminId>,
     /// The record change that stores the termination; `None` until the last message is known.
     termination: Option<u64>,

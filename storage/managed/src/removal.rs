@@ -9,6 +9,7 @@ use crate::deletion::{LedgerDeletions, LedgerReplicas};
 use crate::store::{Change, RecordStore};
 use crate::trimmer::Trimmer;
 use base::NodeId;
+use meta_api::Write;
 
 /// Maximum ledgers deleted in the same transaction as the record; any more are trimmed first.
 const REMOVED_TOGETHER_MAX: usize = 500;
@@ -18,11 +19,13 @@ const REMOVED_TOGETHER_MAX: usize = 500;
 pub(crate) struct Removal {
     /// The ledgers whose replicas are deleted after the metadata.
     to_delete: Vec<LedgerReplicas>,
+    /// The owner's writes for the transaction that deletes the record.
+    writes: Vec<Write>,
 }
 
 impl Removal {
-    pub(crate) fn new(to_delete: Vec<LedgerReplicas>) -> Self {
-        Self { to_delete }
+    pub(crate) fn new(to_delete: Vec<LedgerReplicas>, writes: Vec<Write>) -> Self {
+        Self { to_delete, writes }
     }
 
     /// Handles a committed change of the record. Returns the ledgers whose replicas can now be deleted.
@@ -34,7 +37,7 @@ impl Removal {
                 self.to_delete.push((ledger, metadata.bookies().into_iter().collect()));
                 Vec::new()
             }
-            Change::Remove => std::mem::take(&mut self.to_delete),
+            Change::Remove(_) => std::mem::take(&mut self.to_delete),
             Change::Trim { .. } | Change::Free { .. } => trimmer.finish(),
             Change::Cut { removed, .. } => removed,
             Change::TakeOver
@@ -73,7 +76,7 @@ impl Removal {
             self.to_delete.extend(oldest.iter().map(|ledger| store.record().replicas(ledger)));
             self.to_delete.sort_unstable();
             self.to_delete.dedup();
-            store.change(Change::Remove);
+            store.change(Change::Remove(self.writes.clone()));
         }
         false
     }

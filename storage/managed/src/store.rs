@@ -151,7 +151,7 @@ impl RecordStore {
         let mut removes = Removes::Nothing;
         compare.extend(cx.options.guard.clone()); // I4
         for change in &changes {
-            if let Change::Remove = change {
+            if let Change::Remove(_) = change {
                 removes = Removes::Record;
             }
             apply_change(change, cx, &mut proposed, &mut compare, &mut writes);

@@ -1,6 +1,6 @@
 //! Expiry of inactive subscriptions and deletion of inactive topics.
 //!
-//! A topic's log is deleted first, then the record, policies and schemas in one transaction. Unlike an explicit deletion it
+//! One transaction deletes a topic's log, record, policies and schemas. Unlike an explicit deletion it
 //! leaves no tombstone, so a region that uses the topic again recreates it.
 //!
 //! **Invariants**
@@ -81,7 +81,7 @@ pub(crate) fn handle_topic_gone(name: &TopicName, router: &mut TopicRouter<'_>) 
     let is_inactive =
         |slot: &_| router.topics.by_slot.get(slot).is_some_and(|topic| topic.admin.is_deleting_inactive());
     let Some(slot) = router.topics.slot_of(name).filter(is_inactive) else { return };
-    router.with_persistent(slot, Topic::handle_record_deleted); // I1
+    router.with_persistent(slot, Topic::end_if_deleted); // I1
     if let Some(request) = partitioned_deletion(&name.partitioned(), router.core) {
         router.out.send_unawaited(request);
     }

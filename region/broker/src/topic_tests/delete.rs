@@ -67,6 +67,17 @@ fn a_client_gets_a_retryable_error_during_deletion() {
 }
 
 #[test]
+fn a_restart_during_a_deletion_leaves_no_empty_topic() {
+    let mut broker = fixture();
+    broker.hold_storage = true;
+    assert!(broker.topic_op(TopicOp::Delete { force: Force::Yes }).is_empty(), "it waits for the bookie");
+    broker.hold_storage = false;
+    broker.held_storage.clear();
+    broker.restart();
+    assert_eq!(broker.failure(TopicOp::Stats, &[TOPIC, "not found"]), FailureKind::NotFound, "deletion I1");
+}
+
+#[test]
 fn a_forced_deletion_waits_for_one_in_progress() {
     let mut broker = fixture();
     broker.hold_meta = true;

@@ -216,13 +216,7 @@ impl Account {
             kept = kept.min(oldest.previous());
         }
         log.hold_trim(env.now, TrimHolder::Usage, kept); // I1
-        let delete_by = self.work.as_ref().and_then(|work| work.delete_by);
-        if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted(log)) {
-            self.keeps_mark = !self.is_counted(log); // I2
-            self.stage = Stage::Inactive;
-            self.work = None;
-            log.delete_ledgers(env.now);
-        } else if self.is_sweep_load && self.is_counted(log) && log.ledger().store().is_idle() {
+        if self.is_sweep_load && self.is_counted(log) && log.ledger().store().is_idle() {
             self.is_sweep_load = false;
             return !env.core.keeps_loaded(log.chain().entries(), log.ledger().store().cursor_ledger())
                 && !context::offload_rules::has_work(env.core, log.ledger().store().record());
@@ -413,11 +407,22 @@ impl Account {
     /// Starts the deletion, which waits for accounting (I2). All clients are disconnected.
     pub(crate) fn delete_when_counted(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
         log.begin_deletion();
-        if self.stage == Stage::Inactive {
-            self.keeps_mark = true; // Its encryption key is missing, so nothing can be read.
-            return log.delete_ledgers(env.now);
+        // An inactive account belongs to a log that cannot be read, such as one without its encryption key.
+        let wait = if self.stage == Stage::Inactive { Duration::ZERO } else { DELETE_TIMEOUT };
+        self.work.get_or_insert_default().delete_by = Some(env.now.mono + wait);
+    }
+
+    /// Ends the accounting if a deletion need not wait for it any more (I2). True if it has.
+    pub(crate) fn end_for_deletion(&mut self, log: &TopicLog, now: Mono) -> bool {
+        let Some(delete_by) = self.work.as_ref().and_then(|work| work.delete_by) else { return false };
+        let is_counted = self.is_counted(log);
+        if !is_counted && now < delete_by {
+            return false;
         }
-        self.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_TIMEOUT);
+        self.keeps_mark = !is_counted;
+        self.stage = Stage::Inactive;
+        self.work = None;
+        true
     }
 
     /// The write that deletes the mark together with the topic's record.

@@ -1,4 +1,10 @@
-//! Deletion of a topic: first its log, then its record.
+//! Deletion of a topic.
+//!
+//! **Invariants**
+//! - I1  one transaction deletes the topic's record and its log. An owner that stopped between two would leave an empty topic, which
+//!   standbys and committed offsets take for the old one.
+//!
+//! **Tests**  `region/broker/src/topic_tests/delete.rs`.
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
@@ -83,8 +89,8 @@ impl Admin {
         joins
     }
 
-    /// The log is deleted; next are the topic's record and the metadata that only this topic uses.
-    pub(crate) fn handle_log_deleted(&self, log: &mut TopicLog, account: &Account, env: &mut TopicEnv<'_>) {
+    /// Deletes the log, the topic's record and the metadata that only this topic uses (I1).
+    pub(crate) fn delete_now(&self, log: &mut TopicLog, account: &Account, env: &TopicEnv<'_>) {
         // The tombstone comes first, so that no reader sees the topic deleted without it.
         let mut more = env.core.tombstone_topic(env.now, log.name(), None);
         more.extend(env.core.mirror_deletion(env.now, log.name()));
@@ -95,11 +101,18 @@ impl Admin {
         }
         let mut writes = self.pending.inactive.clone().unwrap_or(more);
         writes.extend(account.mark_deletion(log));
-        log.delete_record(writes, env);
+        log.delete(writes, env.now);
     }
 
-    /// The record is deleted: responds to the requesters. False while the topic must stay loaded.
+    pub(crate) fn record_deleted(&mut self) {
+        self.pending.or_default().is_deleted = true;
+    }
+
+    /// Responds to the requesters of a complete deletion. False while the topic must stay loaded.
     pub(crate) fn finish_deletion(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
+        if !self.pending.is_deleted {
+            return false;
+        }
         if self.pending.inactive.is_some() && env.core.directory.has_topic(log.name()) {
             return false; // `upkeep::inactive` I1
         }

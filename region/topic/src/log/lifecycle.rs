@@ -113,19 +113,15 @@ impl TopicLog {
         }
     }
 
-    /// Stops serving clients. [`Self::delete_ledgers`] and [`Self::delete_record`] follow.
+    /// Stops serving clients. [`Self::delete`] follows.
     pub(crate) fn begin_deletion(&mut self) {
         self.phase = Phase::Deleting;
     }
 
-    pub(crate) fn delete_ledgers(&mut self, now: Now) {
-        self.ledger.delete(now, &mut self.ledger_fx);
-    }
-
-    /// Deletes the topic's record, in one transaction with `writes`.
-    pub(crate) fn delete_record(&mut self, writes: Vec<Write>, env: &mut TopicEnv<'_>) {
-        let (id, request) = self.record.delete(self.ledger.create_txn(), writes);
-        env.out.effect(BrokerEffect::Meta { id, request });
+    /// Deletes the log and the topic's record, in one transaction with `writes`.
+    pub(crate) fn delete(&mut self, mut writes: Vec<Write>, now: Now) {
+        writes.push(self.record.delete());
+        self.ledger.delete(now, writes, &mut self.ledger_fx);
     }
 
     /// Hands the deleted topic's claim of message ids to the broker, for the next topic of this name.

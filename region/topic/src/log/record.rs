@@ -91,7 +91,6 @@ pub enum RecordEvent {
     Stored {
         change: u64,
     },
-    Deleted,
     /// Another writer changed the record, or it does not exist.
     Lost {
         reason: String,
@@ -115,7 +114,8 @@ enum Awaiting {
     CreateAlone,
     /// A write that holds all changes up to this number.
     Write(u64),
-    Delete,
+    /// The log deletes the record with its own. No request follows.
+    Deletion,
 }
 
 /// Reads and writes one topic record by compare-and-put.
@@ -222,11 +222,10 @@ impl RecordStore {
         )
     }
 
-    /// Deletes the record, after the other writes that belong to it. `log` fences the deletion: a late one by a former owner must not
-    /// remove the record of a topic that the next owner has opened.
-    pub(crate) fn delete(&mut self, log: CreateTxn, mut writes: Vec<Write>) -> (RequestId, MetaRequest) {
-        writes.push(Write::Delete { key: self.key.clone() });
-        self.request(Awaiting::Delete, MetaRequest::Txn { compare: log.compare, writes })
+    /// The write that deletes the record. It belongs in the transaction that deletes the log, which fences a former owner.
+    pub(crate) fn delete(&mut self) -> Write {
+        self.awaiting = Awaiting::Deletion;
+        Write::Delete { key: self.key.clone() }
     }
 
     /// Handles a metadata response. Returns the event and the next write to send.
@@ -235,7 +234,7 @@ impl RecordStore {
         id: RequestId,
         response: MetaResponse,
     ) -> Option<(RecordEvent, Option<(RequestId, MetaRequest)>)> {
-        if id.seq != self.seq || self.awaiting == Awaiting::Nothing {
+        if id.seq != self.seq || matches!(self.awaiting, Awaiting::Nothing | Awaiting::Deletion) {
             return None;
         }
         let awaiting = std::mem::replace(&mut self.awaiting, Awaiting::Nothing);
@@ -272,7 +271,6 @@ impl RecordStore {
                 let next = self.write();
                 return Some((RecordEvent::Stored { change }, next)); // I2
             }
-            (Awaiting::Delete, MetaResponse::Committed { .. }) => RecordEvent::Deleted,
             (_, other) => RecordEvent::Lost { reason: format!("its metadata record changed: {other:?}") },
         };
         Some((event, None))
@@ -325,12 +323,13 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_deleted_only_by_its_owner_and_while_it_has_no_log() {
-        let mut store = RecordStore::new(OwnerId(3), "/topic".to_owned());
-        let (id, request) = store.delete(log(), Vec::new());
-        assert!(matches!(request, MetaRequest::Txn { compare, .. } if compare == log().compare));
-        let event = store.handle_response(id, MetaResponse::Conflict { index: 1, actual: None });
-        assert!(matches!(event, Some((RecordEvent::Lost { .. }, None))), "{event:?}");
+    fn a_deletion_ends_the_writes_of_the_record() {
+        let (mut store, id, _) = creating();
+        store.handle_response(id, MetaResponse::Committed { revision: 9 });
+        let (id, _) = store.changed().1.unwrap();
+        assert_eq!(store.delete(), Write::Delete { key: "/topic".to_owned() });
+        assert_eq!(store.handle_response(id, MetaResponse::Conflict { index: 0, actual: None }), None);
+        assert_eq!(store.changed().1, None);
     }
 
     #[test]

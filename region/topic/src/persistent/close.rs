@@ -7,8 +7,8 @@ use api::event::ErrorCode;
 use base::Mono;
 
 impl Topic {
-    /// Ends the topic once its record is deleted.
-    pub fn handle_record_deleted(&mut self, env: &mut TopicEnv<'_>) {
+    /// Ends the topic once its deletion is complete.
+    pub fn end_if_deleted(&mut self, env: &mut TopicEnv<'_>) {
         if self.admin.finish_deletion(&mut self.path.log, env) {
             self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.path.log.name()), env);
         }

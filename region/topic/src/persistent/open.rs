@@ -109,7 +109,6 @@ impl Topic {
                     env,
                 );
             }
-            RecordEvent::Deleted => self.handle_record_deleted(env),
             RecordEvent::Lost { reason } if matches!(self.path.log.phase(), Phase::Opening(Opening::Record { .. })) => {
                 self.end(
                     ErrorCode::TopicNotFound,

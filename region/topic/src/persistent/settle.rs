@@ -124,6 +124,9 @@ impl Topic {
         if must_close {
             self.begin_close(env);
         }
+        if self.account.end_for_deletion(&self.path.log, env.now.mono) {
+            self.admin.delete_now(&mut self.path.log, &self.account, env);
+        }
         if self.path.log.has_effects() {
             return true;
         }
@@ -173,7 +176,10 @@ impl Topic {
                 self.complete(Completion::Cursor { ctx, result: Ok(()) }, env);
             }
             ManagedEvent::Trimmed { .. } => replication.replicated.trim_origin_index(log, subs, &replication.links),
-            ManagedEvent::Deleted { result: Ok(()) } => self.admin.handle_log_deleted(log, &self.account, env),
+            ManagedEvent::Deleted { result: Ok(()) } => {
+                self.admin.record_deleted();
+                self.end_if_deleted(env);
+            }
             ManagedEvent::Deleted { result: Err(error) } => {
                 self.abort(format!("the log could not be deleted: {error}"), env);
             }

@@ -10,6 +10,7 @@ use crate::trim::RolloverAction;
 use crate::{CheckpointRule, Cut, DeleteError, ManagedEffect, ManagedEvent, Retention};
 use base::{NodeId, Now, Position};
 use ledger::VersionedMetadata;
+use meta_api::Write;
 use std::time::Duration;
 
 /// Far longer than the recovery of intact ledgers takes.
@@ -205,7 +206,7 @@ impl ManagedLedger {
             | Change::MarkTruncated
             | Change::AddLoss(_)
             | Change::DropNextCursorLedger
-            | Change::Remove => (),
+            | Change::Remove(_) => (),
         }
     }
 
@@ -263,7 +264,8 @@ impl ManagedLedger {
 
     /// Deletes the managed ledger: first the metadata, then the replicas. [`ManagedEvent::Deleted`] follows; pending adds, reads
     /// and cursor operations end as unknown. It needs only the metadata, so the log may be open or [`Self::is_stuck`].
-    pub fn delete(&mut self, now: Now, fx: &mut Fx) {
+    /// The transaction that deletes its record also has `writes`.
+    pub fn delete(&mut self, now: Now, writes: Vec<Write>, fx: &mut Fx) {
         if !self.phase.is_running() && !self.is_stuck(now) {
             let result = Err(DeleteError::NotOpen { state: self.phase.name() });
             return fx.push(ManagedEffect::Event(ManagedEvent::Deleted { result }));
@@ -274,7 +276,7 @@ impl ManagedLedger {
         self.fail_pending("deleted", fx);
         self.store.clear_queued();
         self.trimmer.stop_freeing();
-        self.phase = Phase::Deleting(Removal::new(to_delete));
+        self.phase = Phase::Deleting(Box::new(Removal::new(to_delete, writes)));
         self.settle(now, fx);
     }
 

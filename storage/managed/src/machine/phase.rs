@@ -13,7 +13,7 @@ pub(super) enum Phase {
         /// The owner has called `close`, not only `begin_close`.
         close_requested: bool,
     },
-    Deleting(Removal),
+    Deleting(Box<Removal>),
     Stopped(Stop),
 }
 

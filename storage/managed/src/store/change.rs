@@ -50,8 +50,8 @@ pub(crate) enum Change {
     Attached(AttachedChange),
     /// Moves an offload mark.
     Offload(OffloadChange),
-    /// Removes the record and all its ledgers.
-    Remove,
+    /// Removes the record and all its ledgers, together with these writes of the owner.
+    Remove(Vec<Write>),
 }
 
 pub(super) fn starts_ledger(change: &Change) -> bool {
@@ -182,7 +182,8 @@ pub(super) fn apply_change(
             proposed.attached.take_if(|attached| attached.is_empty());
         }
         Change::Offload(change) => change.apply(proposed, compare, writes),
-        Change::Remove => {
+        Change::Remove(of_owner) => {
+            writes.extend(of_owner.iter().cloned());
             if !proposed.losses().is_empty() {
                 writes.push(Write::Delete { key: summary_key(&cx.key) });
             }

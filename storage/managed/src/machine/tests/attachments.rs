@@ -204,7 +204,7 @@ fn deleting_the_log_deletes_its_attached_ledgers() {
     write(&mut t, SetName::Keys, 0..2);
     t.submit(0, Create { set: SetName::Delay });
     t.step();
-    t.log.delete(t.now, &mut t.fx);
+    t.log.delete(t.now, Vec::new(), &mut t.fx);
     t.drive();
     assert_eq!(t.take_events(), [ManagedEvent::Deleted { result: Ok(()) }]);
     assert_eq!((t.storage.meta().len(), t.storage.stored_ledgers()), (0, vec![]));

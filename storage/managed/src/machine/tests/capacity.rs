@@ -42,7 +42,7 @@ fn a_log_in_a_full_store_is_taken_over_acknowledged_and_deleted() {
     assert_eq!(rig.ack_up_to(rig.by_name("s"), positions[3]), Ok(()), "a cursor ledger may use the reserve");
     assert_eq!(rig.log.store().trimmed_up_to(), positions[3]);
     rig.add(12..13);
-    rig.log.delete(rig.now, &mut rig.fx);
+    rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
     assert_eq!(rig.take().last(), Some(&ManagedEvent::Deleted { result: Ok(()) }));
     assert_eq!(rig.storage.meta().len(), 0);
 }

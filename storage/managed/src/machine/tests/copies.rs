@@ -200,7 +200,7 @@ fn a_random_copy_reads_as_its_source_through_takeovers_pages_keys_and_the_object
             let addresses = expected.iter().map(|position| record.address_of(*position).unwrap());
             assert!(addresses.is_sorted_by(|a, b| a < b), "Addresses I1, seed {seed}");
         }
-        t.log.delete(t.now, &mut t.fx);
+        t.log.delete(t.now, Vec::new(), &mut t.fx);
         assert!(t.take().contains(&ManagedEvent::Deleted { result: Ok(()) }));
         assert_eq!(t.storage.stored_ledgers(), [], "seed {seed}");
     }

@@ -44,7 +44,7 @@ fn an_unacknowledged_entry_pins_only_its_own_ledger() {
         let id = rig.by_name("s");
         ack(&mut rig, id, &[positions[0], positions[13]]);
         assert_eq!((rig.log.cursor(id).unwrap().mark_delete(), rig.log.chain().entries()), (positions[20], 0));
-        rig.log.delete(rig.now, &mut rig.fx);
+        rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
         rig.drive();
         assert_eq!((rig.storage.meta().len(), rig.storage.stored_ledgers()), (0, vec![]));
     }

@@ -111,7 +111,7 @@ fn without_its_key_or_with_another_a_read_fails_and_the_log_can_be_deleted() {
         };
         assert!(reason.contains(expected), "{reason}");
     }
-    rig.log.delete(rig.now, &mut rig.fx);
+    rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
     assert_eq!(rig.take(), [ManagedEvent::Deleted { result: Ok(()) }]);
     assert_eq!(rig.storage.stored_ledgers(), []);
 }

@@ -170,7 +170,7 @@ fn deleting_removes_the_metadata_and_every_replica() {
     rig.cursor("s", Position::EARLIEST);
     rig.log.add(rig.now, 99, data(99), &mut rig.fx).unwrap();
     rig.fx.take();
-    rig.log.delete(rig.now, &mut rig.fx);
+    rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
     let events = rig.take();
     assert_eq!(events[0], ManagedEvent::AddsUnknown { ctxs: vec![99] });
     assert_eq!(events.last(), Some(&ManagedEvent::Deleted { result: Ok(()) }));
@@ -186,7 +186,7 @@ fn deleting_does_not_wait_for_a_bookie_that_is_down() {
     let down = nodes.remove(0);
     rig.log.set_bookies(rig.now, nodes, &mut rig.fx);
     rig.drive();
-    rig.log.delete(rig.now, &mut rig.fx);
+    rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
     let mut last = None;
     while !rig.fx.is_empty() {
         for effect in rig.fx.take() {

@@ -160,7 +160,7 @@ fn a_long_log_is_offloaded_and_deleted_within_the_limits_of_a_transaction() {
         let (mut t, ledgers) = log_with(4 * 1_200 + 1);
         apply(&mut t, rule(Some(0), lag));
         assert_eq!(counts(&t).0, 1_200);
-        t.log.delete(t.now, &mut t.fx);
+        t.log.delete(t.now, Vec::new(), &mut t.fx);
         assert!(t.take().contains(&ManagedEvent::Deleted { result: Ok(()) }));
         assert_eq!(
             (keys_under(&mut t, keys::DELETED), t.storage.stored_ledgers()),
@@ -184,7 +184,7 @@ fn i1_after_a_crash_at_any_step_everything_is_readable_and_every_location_is_del
         }
         t.reopen();
         assert_eq!(t.numbers(Position::EARLIEST), Vec::from_iter(0..9));
-        t.log.delete(t.now, &mut t.fx);
+        t.log.delete(t.now, Vec::new(), &mut t.fx);
         t.drive();
         let deleted = keys_under(&mut t, keys::DELETED);
         assert!(keys_under(&mut t, keys::LOCATIONS).iter().all(|ledger| deleted.contains(ledger)), "step {steps}");

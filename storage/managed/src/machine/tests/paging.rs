@@ -120,7 +120,7 @@ fn a_paged_log_is_read_corrected_and_trimmed_across_takeovers() {
 fn deleting_a_paged_log_leaves_nothing() {
     let mut rig = small_pages();
     rig.add(0..1_100);
-    rig.log.delete(rig.now, &mut rig.fx);
+    rig.log.delete(rig.now, Vec::new(), &mut rig.fx);
     assert_eq!(rig.take(), [ManagedEvent::Deleted { result: Ok(()) }]);
     assert_eq!((rig.storage.meta().len(), rig.storage.stored_ledgers().len()), (0, 0));
 }

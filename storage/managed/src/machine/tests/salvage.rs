@@ -248,7 +248,7 @@ fn a_log_that_cannot_be_recovered_is_deleted_with_the_summary_of_its_losses() {
     t.log = ManagedLedger::open(OwnerId(2), KEY.into(), OpenMode::MustExist, options(), nodes, t.now, &mut t.fx);
     assert!(t.take().is_empty() && !t.log.is_stuck(t.now));
     t.advance_time(Duration::from_secs(6));
-    t.log.delete(t.now, &mut t.fx);
+    t.log.delete(t.now, Vec::new(), &mut t.fx);
     assert_eq!(t.take(), [ManagedEvent::Deleted { result: Ok(()) }]);
     assert_eq!(t.storage.meta().iter_prefix("/").count(), 0);
 }
