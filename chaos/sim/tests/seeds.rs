@@ -365,6 +365,22 @@ fn a_region_on_empty_disks_and_a_topic_that_has_just_opened_give_no_wrong_answer
 }
 
 #[test]
+fn a_wrong_clock_and_an_interrupted_deletion_stop_no_protected_namespace() {
+    // A coordinator's clock is behind; an owner crashes during a deletion; a bundle moves during one.
+    for seed in [852, 1005, 1035] {
+        assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
+    }
+}
+
+#[test]
+fn compactions_outlast_moves_and_a_slow_standby_stays_eligible() {
+    // A standby with a steady lag; a new owner inherits a compaction; the only compaction found an empty topic.
+    for seed in [921, 969, 1154] {
+        assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
+    }
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

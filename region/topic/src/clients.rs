@@ -55,6 +55,9 @@ impl Clients {
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
         self.takeovers.forget(ClientHandle::Consumer(key));
         path.subs.forget_creating(name, key);
+        if let Some(copies) = path.replication.copies.0.if_used() {
+            copies.subscribers.forget(key);
+        }
         path.replication.replicated.forget_forwarded(key);
         if let Some(searches) = path.subs.searches.if_used() {
             searches.forget(key);
@@ -83,6 +86,9 @@ impl Clients {
         // Their cursors may still become durable, and these consumers would then join a closing topic without being notified.
         for creating in path.subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
             creating.reject_waiting(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
+        }
+        if let Some(copies) = path.replication.copies.0.if_used() {
+            copies.subscribers.reject_all("the topic is closing; look it up again", env.out);
         }
         path.replication.replicated.reject_forwarded("the topic is closing; look it up again", env.out);
         self.takeovers.end(env.out);

@@ -65,6 +65,8 @@ struct State {
     readers: LaggingReaders,
     /// When to consider a run again.
     check_at: Option<Mono>,
+    /// A request that an earlier owner has accepted covers the entries up to this one.
+    inherited_end: Option<Position>,
     has_compacted_log: bool,
     is_truncating: bool,
     /// The request that waits for the deletion of the compacted log.
@@ -113,6 +115,7 @@ impl Compaction {
         if log.is_compacted() {
             let state = self.state(env.now.mono);
             state.readers = LaggingReaders::at(log.compacted().horizon());
+            state.inherited_end = host::has_stored_request(log).then(|| log.last_position());
             if log.compacted().horizon().is_some() && host::has_stored_request(log) {
                 // Otherwise the status would report an interrupted run as a success.
                 state.check_at = Some(env.now.mono);
@@ -257,6 +260,7 @@ impl State {
             trigger: Trigger::new(now),
             readers: LaggingReaders::at(None),
             check_at: None,
+            inherited_end: None,
             has_compacted_log: false,
             is_truncating: false,
             deletion: None,
@@ -350,6 +354,10 @@ impl State {
                 return;
             }
             self.request_run(cause, log, env);
+        }
+        // The standbys' confirmation wakes the topic.
+        if self.inherited_end.is_some_and(|last| log.withholds(last)) {
+            return;
         }
         // With Kafka's configs, a run also removes what has expired.
         if has_no_growth(log) && log.settings().kafka_cleanup().is_none() {

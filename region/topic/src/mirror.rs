@@ -180,8 +180,9 @@ pub(crate) fn outstanding_in_copy(log: &TopicLog) -> impl Iterator<Item = Outsta
     let horizon =
         state.and_then(|state| state.horizon).filter(|_| log.is_copy_standby() || log.lacks_first_compaction());
     let first_uncompacted = log.chain().next(log.compacted().horizon().unwrap_or(Position::EARLIEST));
-    let is_due = log.chain().contains(first_uncompacted) && !log.settings().is_kafka_compacted();
-    let compact = horizon.filter(|horizon| is_due && first_uncompacted <= *horizon).map(|_| Outstanding::Compact);
+    let is_behind = |horizon: Position| log.chain().contains(first_uncompacted) && first_uncompacted <= horizon;
+    let is_due = horizon.is_some_and(is_behind) || log.lacks_first_compaction();
+    let compact = (is_due && !log.settings().is_kafka_compacted()).then_some(Outstanding::Compact);
     // With a threshold, each region compacts by itself. A compacted log that was copied may be newer than the last update.
     let has_seen = |view: PrimaryView| log.compacted().horizon().is_some_and(|horizon| horizon <= view.end);
     let is_undone = state.is_some_and(|state| state.horizon.is_none())

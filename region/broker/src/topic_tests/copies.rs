@@ -13,7 +13,7 @@ use super::primary::{self, change_primary, namespace};
 use super::replicated::{EAST, Regions, WEST, region};
 use super::txn_fixture::{self, Txn};
 use crate::fixture::TOPIC;
-use crate::fixture::clients::named;
+use crate::fixture::clients::{earliest, named};
 use api::admin_command::{AdminReply, Force, TopicOp};
 use base::{Position, SubscriptionName, Tenure, TopicName};
 use context::schema;
@@ -424,6 +424,33 @@ fn allow_no_loss(regions: &mut Regions) {
 }
 
 #[test]
+fn with_no_loss_a_subscription_is_confirmed_once_the_standby_has_it() {
+    for reopens in [false, true] {
+        let mut regions = retaining();
+        allow_no_loss(&mut regions);
+        regions.drops = transactions::is_progress;
+        regions.brokers[EAST].connect(2);
+        let subscribe = |regions: &mut Regions| {
+            regions.brokers[EAST].subscribe(2, earliest(7, SubType::Shared));
+            regions.settle();
+            assert_eq!(regions.brokers[EAST].lines(2), [""; 0], "subscribers I1");
+        };
+        subscribe(&mut regions);
+        if reopens {
+            regions.brokers[EAST].topic_op(TopicOp::Unload);
+            run(&mut regions, 2);
+            assert_eq!(regions.brokers[EAST].lines(2), ["error 7 ServiceNotReady"]);
+            subscribe(&mut regions);
+        }
+
+        regions.drops = |_| false;
+        run(&mut regions, 6);
+        assert_eq!(regions.brokers[EAST].lines(2), ["success 7"]);
+        assert_eq!(subscriptions(&mut regions, WEST), ["s"]);
+    }
+}
+
+#[test]
 fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open_transaction() {
     let mut regions = retaining();
     let east = &mut regions.brokers[EAST];
@@ -431,10 +458,15 @@ fn with_no_loss_receipts_and_deliveries_wait_for_the_standby_but_not_for_an_open
     let txn = Txn::begin(east);
     allow_no_loss(&mut regions);
 
+    regions.brokers[EAST].connect(2);
+    regions.brokers[EAST].subscribe(2, earliest(7, SubType::Shared));
+    run(&mut regions, 1);
+    regions.brokers[EAST].flow(2, 10);
+
     regions.hold_entries = true;
     regions.publish(EAST, &["a"]);
     assert_eq!(regions.brokers[EAST].lines(1), [""; 0]);
-    assert_eq!(regions.consume(EAST, 2, SubType::Shared, false), [""; 0], "geo_durability R5");
+    assert_eq!(regions.texts(EAST, 2), [""; 0], "geo_durability R5");
     regions.release();
     assert_eq!(regions.brokers[EAST].lines(1).len(), 1);
     assert_eq!(regions.texts(EAST, 2), ["a"]);
@@ -469,9 +501,9 @@ fn with_no_loss_a_new_subscription_to_a_reopened_topic_starts_at_the_end() {
     run(&mut regions, 2);
     regions.brokers[EAST].connect(2);
     regions.brokers[EAST].subscribe(2, CommandSubscribe::default());
-    regions.brokers[EAST].flow(2, 10);
     regions.connect();
     run(&mut regions, 6);
+    regions.brokers[EAST].flow(2, 10);
     connect_producer(&mut regions, EAST);
     regions.publish(EAST, &["new"]);
     assert_eq!(regions.texts(EAST, 2), ["new"]);
@@ -498,6 +530,25 @@ fn a_standby_that_hears_of_a_compaction_and_its_trim_at_once_keeps_the_values_un
     regions.brokers[EAST].topic_op(TopicOp::DeleteSubscription { name, force: Force::No });
     run(&mut regions, 10);
     assert_eq!(log(&regions, WEST).compacted().horizon(), None);
+}
+
+#[test]
+fn a_topic_that_was_compacted_while_it_was_empty_keeps_its_values_after_a_failover() {
+    let mut regions = copied(|_| ());
+    regions.brokers[EAST].topic_op(TopicOp::Compact);
+    run(&mut regions, 5);
+    let metadata = MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() };
+    regions.brokers[EAST].send(1, 0, metadata, b"v");
+    run(&mut regions, 1);
+    fail_over(&mut regions);
+    regions.drops = |_| false;
+    regions.connect();
+    for _ in 0..3 {
+        run(&mut regions, 5);
+        regions.brokers.iter_mut().for_each(|broker| broker.advance(std::time::Duration::from_secs(3_600)));
+    }
+    assert_eq!(log(&regions, WEST).compacted().horizon(), Some(Position::EARLIEST));
+    assert_eq!(positions(&regions, WEST).len(), 1);
 }
 
 #[test]

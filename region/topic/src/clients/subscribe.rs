@@ -172,6 +172,9 @@ impl Clients {
                             deferred.push(TopicCall::Subscribe(spec));
                         }
                         CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &ConnSet::new(), path, env),
+                        CreationWaiter::Admin(_) if path.must_await_standbys(cursor, env.core) => {
+                            path.await_standbys(cursor, waiter, env);
+                        }
                         CreationWaiter::Admin(admin) => reply(env.out, admin, AdminReply::Done),
                         CreationWaiter::Internal => (),
                     }
@@ -187,6 +190,22 @@ impl Clients {
                 creating.reject_waiting(code, &error.to_string(), env.out);
             }
             (Ok(()), None) => creating.reject_waiting(ErrorCode::Failed, "the cursor was never created", env.out),
+        }
+    }
+
+    /// Continues the requests that have waited for the standbys. Consumers join in the next steps (I3).
+    pub(crate) fn resume_subscribers(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let mut consumers = Vec::new();
+        for request in path.take_confirmed_subscribers(env) {
+            match request {
+                CreationWaiter::Consumer(spec) => consumers.push(TopicCall::Subscribe(spec)),
+                CreationWaiter::Admin(admin) => reply(env.out, admin, AdminReply::Done),
+                CreationWaiter::Internal => (),
+            }
+        }
+        if !consumers.is_empty() {
+            self.waiters.splice(..0, consumers);
+            path.subs.index.or_default().joins_due.get_or_insert(env.now.mono);
         }
     }
 
@@ -240,6 +259,12 @@ impl Clients {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
+        if spec.durability == Durability::Durable
+            && let Some(cursor) = path.subs.by_id.get(&id).map(subscription::Subscription::cursor)
+            && path.must_await_standbys(cursor, env.core)
+        {
+            return path.await_standbys(cursor, CreationWaiter::Consumer(Box::new(spec)), env);
+        }
         let fenced = self.fence_hosts(id, &spec, path, env);
         if let Err((code, text)) = fenced.and_then(|()| path.subs.check_consumer(id, &spec, &path.log, env)) {
             return reject_consumer(&spec.consumer, code, &text, env.out);

@@ -266,11 +266,13 @@ impl TopicLog {
         self.ledger.set_skipped(view.state.dropped.max(horizon));
     }
 
-    /// Whether a primary has compacted entries that this log still has, and this log has never been compacted.
+    /// Whether a primary has compacted the topic, and this log has never been compacted.
     pub(crate) fn lacks_first_compaction(&self) -> bool {
-        let horizon = self.primary_view().and_then(|view| view.state.horizon);
+        let Some(horizon) = self.primary_view().and_then(|view| view.state.horizon) else { return false };
         let first = self.ledger.chain().first();
-        self.compacted.horizon().is_none() && self.ledger.chain().contains(first) && Some(first) <= horizon
+        let has_compacted_entries = self.ledger.chain().contains(first) && first <= horizon;
+        // Without Kafka's configs, it is the first compaction that makes a topic keep its values, even if that found none.
+        self.compacted.horizon().is_none() && (has_compacted_entries || !self.settings.is_kafka_compacted())
     }
 
     /// The update that tells of a compaction may also allow the trim that has followed it.

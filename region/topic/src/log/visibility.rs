@@ -27,6 +27,12 @@ impl TopicLog {
         self.txns.or_default().set_confirmed(Some(Position::EARLIEST));
     }
 
+    /// Whether this entry waits for the standbys.
+    pub(crate) fn withholds(&self, position: Position) -> bool {
+        let confirmed = self.txns.as_used().and_then(txn::participant::Participant::confirmed);
+        confirmed.is_some_and(|confirmed| confirmed < position) && self.ledger.chain().contains(position)
+    }
+
     pub fn is_aborted(&self, position: Position) -> bool {
         self.txns.as_used().is_some_and(|txns| txns.is_aborted_at(position))
     }

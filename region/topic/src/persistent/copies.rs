@@ -66,6 +66,12 @@ impl Topic {
     ) {
         let Some(copies) = self.path.replication.copies.0.if_used() else { return };
         let releases_entries = copies.standbys.handle_confirmation(from, link, confirmation);
+        if let Some(announced) = copies.standbys.announced_to(from)
+            && let Some(link) = self.path.replication.links.out.get_mut(from)
+        {
+            let standby = link.standby.or_default();
+            standby.announced = standby.announced.max(announced);
+        }
         if releases_entries {
             self.path.with_sender(from, env, LinkSender::handle_unthrottled);
         }

@@ -28,6 +28,7 @@ impl Topic {
         };
         policy.delete_while_inactive
             && !self.coordinator.is_hosted()
+            && self.path.replication.copies.0.subscribers.is_empty()
             && publishing.producers.is_empty()
             && publishing.producers.waiting() == 0
             && publishing.unconfirmed.is_empty()

@@ -94,6 +94,7 @@ impl Topic {
         // Each step can end the topic, so each checks the phase again.
         if self.is_ready() {
             self.path.publishing.queue.withhold_unconfirmed(&mut self.path.log);
+            self.clients.resume_subscribers(&mut self.path, env);
             report_missing_data(&mut self.path, env);
             self.settle_features(env);
             self.settle_conversion(env);

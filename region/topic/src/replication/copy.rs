@@ -11,6 +11,7 @@ pub(crate) mod retention;
 pub(crate) mod sending;
 mod sized;
 pub(crate) mod standby_state;
+pub(crate) mod subscribers;
 mod update;
 pub(crate) mod value_frames;
 
@@ -19,6 +20,7 @@ use base::lazy_box::LazyBox;
 use receiving::Receiving;
 use retention::Retention;
 use sending::Standbys;
+use subscribers::Subscribers;
 
 #[derive(Debug, Default)]
 pub(crate) struct CopyState {
@@ -26,6 +28,8 @@ pub(crate) struct CopyState {
     pub(crate) standbys: Standbys,
     /// Only in the primary.
     pub(crate) retention: Retention,
+    /// Only in the primary.
+    pub(crate) subscribers: Subscribers,
     /// Only in a standby.
     pub(crate) receiving: Receiving,
 }
@@ -38,7 +42,12 @@ pub(crate) struct Copies(pub(crate) LazyBox<CopyState>);
 impl Copies {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let state = self.0.as_used()?;
-        let in_primary = base::earliest(state.standbys.next_deadline(), state.retention.next_deadline());
-        base::earliest(in_primary, state.receiving.next_deadline())
+        let deadlines = [
+            state.standbys.next_deadline(),
+            state.retention.next_deadline(),
+            state.subscribers.next_deadline(),
+            state.receiving.next_deadline(),
+        ];
+        deadlines.into_iter().fold(None, base::earliest)
     }
 }

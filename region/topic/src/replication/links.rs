@@ -355,6 +355,9 @@ impl Links {
         let Some(link) = self.out.get_mut(region) else { return };
         let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
         link.record_progress(env.now);
+        if log.is_copy_primary() && env.core.own_failover(log.name().namespace()).is_some() {
+            link.record_progress_of_standby(resume.mark_delete, log);
+        }
 
         let has_copied = resume.mark_delete >= log.chain().dropped_up_to();
         let of_values = values::properties(cursor, link.copying, has_copied);
@@ -509,5 +512,16 @@ impl OutLink {
         let Some(sender) = self.sender.as_ref().filter(|_| self.is_catching_up) else { return };
         let is_recent = |since_ms| now.wall_ms.saturating_sub(since_ms) <= CAUGHT_UP_MS;
         self.is_catching_up = sender.lag(now).messages > 0 && !sender.waiting_since_ms().is_some_and(is_recent);
+    }
+
+    /// With an automatic failover, a standby has also caught up once it has the entries that it lacked at first. That is the rule
+    /// by which it becomes eligible, so a standby with a steady lag would otherwise be barred again each time.
+    fn record_progress_of_standby(&mut self, confirmed: Position, log: &TopicLog) {
+        if !self.is_catching_up {
+            return;
+        }
+        let chain = log.chain();
+        let end = *self.standby.or_default().catch_up_end.get_or_insert_with(|| chain.last_confirmed());
+        self.is_catching_up = self.copying.is_some() || chain.entries_after(confirmed) > chain.entries_after(end);
     }
 }

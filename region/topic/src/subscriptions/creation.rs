@@ -102,7 +102,11 @@ impl PendingSubscription {
 }
 
 impl CreationWaiter {
-    fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
+    pub(crate) fn is_consumer(&self, key: ConsumerKey) -> bool {
+        matches!(self, Self::Consumer(spec) if spec.consumer.key == key)
+    }
+
+    pub(crate) fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
             Self::Consumer(spec) => reject_consumer(&spec.consumer, code, reason, out),
             Self::Admin(id) => fail(out, id, code.into(), reason),
@@ -242,10 +246,7 @@ impl Subscriptions {
     /// Drops a consumer that closed while it waited for its cursor; the subscription is still created.
     pub(crate) fn forget_creating(&mut self, name: &SubscriptionName, key: ConsumerKey) {
         if let Some(creating) = self.creating.if_used().and_then(|all| all.named(name)) {
-            creating.waiting.retain(|waiter| match waiter {
-                CreationWaiter::Consumer(spec) => spec.consumer.key != key,
-                CreationWaiter::Admin(_) | CreationWaiter::Internal => true,
-            });
+            creating.waiting.retain(|waiter| !waiter.is_consumer(key));
         }
     }
 

@@ -18,7 +18,6 @@ use api::offsets::OffsetQuery;
 use base::Position;
 use entry::EntryView;
 use managed::{Entry, Read, ReadError};
-use txn::participant::Participant;
 
 #[derive(Debug, Default)]
 pub(super) struct LastMessageCalls {
@@ -51,10 +50,8 @@ impl LastMessageCalls {
 
     /// Whether the log withholds entries that an earlier owner may have shown.
     fn is_behind(&self, log: &TopicLog) -> bool {
-        let confirmed = log.txns().as_used().and_then(Participant::confirmed);
-        let is_unconfirmed = |(last, confirmed)| confirmed < last && log.chain().contains(last);
         let has_inherited_txn = log.is_recovering() && log.txns().first_uncommitted().is_some();
-        has_inherited_txn || self.last_at_open.zip(confirmed).is_some_and(is_unconfirmed)
+        has_inherited_txn || self.last_at_open.is_some_and(|last| log.withholds(last))
     }
 
     pub(super) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {

@@ -222,6 +222,11 @@ impl PublishQueue {
         !waits || (self.receipts.may_send(&receipt, env.now) && !env.core.is_fenced(log.name().namespace()))
     }
 
+    /// How long a request waits for a standby before its bar is requested; `None` without an automatic failover.
+    pub(crate) fn bar_delay(&self) -> Option<Duration> {
+        Some(self.receipts.grace()?.max(BLOCKED_AFTER))
+    }
+
     /// Reports the standbys that have blocked a commit for too long. Returns when to call it again.
     pub(crate) fn report_blocked_commit(
         &self,
@@ -229,7 +234,7 @@ impl PublishQueue {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Option<Mono> {
-        let due = since + self.receipts.grace()?.max(BLOCKED_AFTER);
+        let due = since + self.bar_delay()?;
         if env.now.mono < due {
             return Some(due);
         }

@@ -137,6 +137,12 @@ impl Standbys {
         !was_stored && standby.channel.is_stored(standby.announcement)
     }
 
+    /// The first cursor that is not announced to a standby, if it has stored all announcements.
+    pub(crate) fn announced_to(&self, region: &RegionName) -> Option<CursorId> {
+        let standby = self.all.iter().find(|standby| standby.region == *region)?;
+        standby.channel.is_stored(standby.announcement).then_some(standby.next_cursor)
+    }
+
     pub(crate) fn handle_barrier(&mut self, region: &RegionName, ticket: u64) {
         let held = self.named(region).and_then(|standby| standby.held.as_mut());
         if let Some(held) = held.filter(|held| held.ticket == ticket) {

@@ -2,7 +2,7 @@
 
 use crate::replication::links::position_property;
 use base::{Mono, Position};
-use managed::Cursor;
+use managed::{Cursor, CursorId};
 
 const ACKNOWLEDGED: &str = "link.acknowledged";
 const GIVEN_UP: &str = "link.given_up";
@@ -13,6 +13,10 @@ pub(crate) struct StandbyState {
     pub(crate) acknowledged: Position,
     /// The log's end in the last update that it has confirmed.
     pub(crate) end_offset: u64,
+    /// It has confirmed the subscriptions whose cursors precede this one.
+    pub(crate) announced: CursorId,
+    /// The log's end when the standby began to catch up.
+    pub(crate) catch_up_end: Option<Position>,
     pub(crate) is_given_up: bool,
     /// Its link stays closed until the log is trimmed up to this position, or until this time.
     pub(crate) trimming: Option<(Position, Mono)>,
@@ -22,7 +26,15 @@ pub(crate) struct StandbyState {
 
 impl Default for StandbyState {
     fn default() -> Self {
-        Self { acknowledged: Position::EARLIEST, end_offset: 0, is_given_up: false, trimming: None, bar_at: None }
+        Self {
+            acknowledged: Position::EARLIEST,
+            end_offset: 0,
+            announced: CursorId(0),
+            catch_up_end: None,
+            is_given_up: false,
+            trimming: None,
+            bar_at: None,
+        }
     }
 }
 
