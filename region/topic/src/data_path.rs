@@ -3,6 +3,7 @@
 
 mod links;
 mod standby_retention;
+mod subscribers;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
