@@ -32,6 +32,16 @@ pub(super) async fn run(app: App, layout: Layout) {
             create(&app, &layout, region, &format!("{topic}/subscription/{RETAINING_SUBSCRIPTION}"), "").await;
         }
     }
+    let logs: Vec<String> = match partitions {
+        0 => vec![TOPIC.to_owned()],
+        _ => (0..partitions).map(|partition| format!("{TOPIC}-partition-{partition}")).collect(),
+    };
+    // Only with a largest loss of 0 does the creation of a subscription wait for the standbys (ADR 0065, section 4).
+    if layout.may_cut() {
+        for topic in logs.iter().map(String::as_str).chain([DEAD_LETTERS]) {
+            wait_for_retaining_subscription(&app, &layout, topic).await;
+        }
+    }
     app.history().http.processed = [STREAM_SUBSCRIPTION, SOCKET_SUBSCRIPTION].map(|name| (name, [].into())).into();
     app.begin_faults().await;
 
@@ -45,10 +55,6 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.join(producers.collect()).await;
     layout.wait_for_late_messages(&app).await;
 
-    let logs: Vec<String> = match partitions {
-        0 => vec![TOPIC.to_owned()],
-        _ => (0..partitions).map(|partition| format!("{TOPIC}-partition-{partition}")).collect(),
-    };
     app.wait_for(async || backlog(&app, &layout, &logs).await).await;
     let mut log = BTreeMap::new();
     for topic in &logs {
@@ -78,6 +84,20 @@ async fn create(app: &App, layout: &Layout, region: usize, resource: &str, body:
         if matches!(response.status, 204 | 409) { Ok(()) } else { Err(format!("{path}: {response:?}")) }
     };
     retry(app, attempt).await;
+}
+
+/// Waits until every region has the subscription.
+async fn wait_for_retaining_subscription(app: &App, layout: &Layout, topic: &str) {
+    let path = format!("/admin/v2/{topic}/subscriptions");
+    for region in 0..layout.regions {
+        let attempt = async || {
+            let response = layout.admin(app, region).request_in(region, Method::Get, &path, "").await?;
+            let names: Vec<String> = serde_json::from_slice(&response.body).unwrap_or_default();
+            let is_listed = names.iter().any(|name| name == RETAINING_SUBSCRIPTION);
+            if is_listed { Ok(()) } else { Err(format!("{path} in region {region}: {response:?}")) }
+        };
+        retry(app, attempt).await;
+    }
 }
 
 async fn stats(app: &App, layout: &Layout, region: usize, topic: &str) -> Value {

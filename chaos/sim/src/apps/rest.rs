@@ -37,8 +37,18 @@ pub(super) struct Admin {
 impl Admin {
     /// Sends a request to any node, and follows redirects.
     pub(super) async fn request(&self, method: Method, target: &str, body: &str) -> Result<Response, Failure> {
+        self.request_in(self.app.route(self.region), method, target, body).await
+    }
+
+    /// Like [`Self::request`], but in exactly this region, even if it is a standby.
+    pub(super) async fn request_in(
+        &self,
+        region: usize,
+        method: Method,
+        target: &str,
+        body: &str,
+    ) -> Result<Response, Failure> {
         let app = &self.app;
-        let region = app.route(self.region);
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let mut node = app.range(1, self.nodes);
         for _ in 0..=REDIRECTS_MAX {
