@@ -11,7 +11,7 @@ from typing import Any
 
 from measured_server import report
 from protection import NAMESPACE, set_protected
-from region import BINARY, joined
+from region import BINARY, joined, until
 
 
 def lag(regions: Any, directory: str, topic: str) -> Any:
@@ -33,6 +33,31 @@ def lag(regions: Any, directory: str, topic: str) -> Any:
     return json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)["lag"]
 
 
+def wait_for_link(east: Any) -> None:
+    path = f"/admin/v2/persistent/{NAMESPACE}/first"
+
+    def is_connected() -> bool:
+        links = east.http("GET", f"{path}/stats")["replication"]
+        return "west" in links and bool(links["west"]["connected"])
+
+    east.http("PUT", path)
+    until("the regions are connected", is_connected)
+
+
+def measure(directory: Path, is_protected: bool) -> Any:
+    """Starts new regions, because protecting a namespace that has topics would copy those during the measurement."""
+    with tempfile.TemporaryDirectory(dir=directory) as data:
+        regions = joined(data)
+        try:
+            if is_protected:
+                set_protected(regions["east"], True)
+            wait_for_link(regions["east"])
+            return lag(regions, data, "lag")
+        finally:
+            for region in regions.values():
+                region.kill()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path)
@@ -40,17 +65,9 @@ def main() -> None:
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
     rounds: dict[str, list[Any]] = {"no primary": [], "protected": []}
-    with tempfile.TemporaryDirectory(dir=options.directory) as data:
-        regions = joined(data)
-        try:
-            for number in range(options.rounds):
-                rounds["no primary"].append(lag(regions, data, f"plain-{number}"))
-                set_protected(regions["east"], True)
-                rounds["protected"].append(lag(regions, data, f"protected-{number}"))
-                set_protected(regions["east"], False)
-        finally:
-            for region in regions.values():
-                region.kill()
+    for _ in range(options.rounds):
+        rounds["no primary"].append(measure(options.directory, is_protected=False))
+        rounds["protected"].append(measure(options.directory, is_protected=True))
     medians: dict[str, float] = {}
     for mode, each in rounds.items():
         medians |= {f"lag {name}, ms, {mode}": statistics.median(one[name] for one in each) / 1000 for name in ("p50", "p99")}
