@@ -298,6 +298,16 @@ impl PolicyRecord {
         self
     }
 
+    /// Gives all regions the rates of the primary, with a new version if any region had others.
+    ///
+    /// That happens if a region has set a rate before it knew of the protection, or of a region that was being added.
+    #[must_use]
+    pub fn with_rates_of(self, primary: &RegionName) -> Self {
+        let mut shared = self.clone();
+        shared.policies.share_rates(primary, None);
+        if shared == self { self } else { shared.versioned(&self, primary, 0) }
+    }
+
     /// Merges another region's record: the newer value of each policy wins. Bundles and local policies stay.
     ///
     /// # Errors

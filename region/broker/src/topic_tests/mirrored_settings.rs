@@ -10,7 +10,7 @@ use base::TopicName;
 use context::{BrokerContext, schema};
 use meta_api::Write;
 use std::collections::BTreeMap;
-use tenancy::{PartitionedRecord, PrimaryRecord, Retention, TopicPolicies, keys};
+use tenancy::{DispatchRate, PartitionedRecord, PrimaryRecord, Retention, TopicPolicies, keys};
 use wire::pulsar::Schema;
 
 type Properties = BTreeMap<String, String>;
@@ -77,6 +77,23 @@ fn stored_properties(regions: &Regions, at: usize) -> Properties {
     let record: tenancy::TopicRecord = serde_json::from_slice(&stored.value).unwrap();
     assert_eq!(record.properties, core(regions, at).directory.partitioned(&wide()).unwrap().properties);
     record.properties
+}
+
+#[test]
+fn a_rate_that_a_standby_has_set_for_itself_gives_way_to_the_primary_only_with_protection() {
+    for protected in [true, false] {
+        let mut regions = with_primary(protected);
+        let before = core(&regions, WEST).directory.namespace_record(&namespace()).cloned().unwrap();
+        let mut record = before.clone();
+        let rate = DispatchRate { dispatch_throttling_rate_in_msg: 35, ..DispatchRate::default() };
+        record.policies.topic_dispatch_rate.insert(region(WEST).to_string(), rate);
+        let record = record.versioned(&before, &region(WEST), regions.brokers[WEST].now.wall_ms);
+        regions.brokers[WEST].put(keys::namespace_key(&namespace()), &record);
+        run(&mut regions, 2);
+
+        let rates = |at| core(&regions, at).directory.namespace(&namespace()).unwrap().topic_dispatch_rate.len();
+        assert_eq!([EAST, WEST].map(rates), [usize::from(!protected); 2]);
+    }
 }
 
 #[test]

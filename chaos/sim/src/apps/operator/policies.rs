@@ -107,6 +107,10 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
     let (policy, path) = &choices[app.index(choices.len())];
     for _ in 0..app.range(1, 3) {
         let region = app.index(layout.regions);
+        // A region that is being added may not know of the protection yet. Its rates then give way to the primary's.
+        if policy.scope == Scope::Region && app.shared().unannounced_region == Some(region) {
+            continue;
+        }
         let value = (policy.draw)(app, layout);
         let request_step = app.step();
         let confirmed_step = match change(&layout.admin(app, region), policy.method, path, &value.to_string()).await {

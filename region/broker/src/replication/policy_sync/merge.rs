@@ -240,7 +240,11 @@ fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], c
             .map_err(text_of);
     };
     ours.check_former_peers(&theirs.policies.replication_clusters)?;
-    let merged = ours.merged(&theirs).map_err(text_of)?;
+    let mut merged = ours.merged(&theirs).map_err(text_of)?;
+    let own = core.directory.cluster_name();
+    if core.directory.protected_primary(namespace) == Some(own) {
+        merged = merged.with_rates_of(own);
+    }
     // I1: ignore a region that was removed from the list here meanwhile.
     if merged.policies.replication_clusters.contains(from) { changed(ours, &merged) } else { Ok(None) }
 }
