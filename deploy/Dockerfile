@@ -1,5 +1,5 @@
 # From the root of the repository: docker build -f deploy/Dockerfile -t meridian:0.4.0 .
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-trixie AS build
 RUN apt-get update \
     && apt-get install -y --no-install-recommends musl-tools python3 \
     && rustup target add "$(uname -m)-unknown-linux-musl"

@@ -15,7 +15,7 @@ defaults:
 
 env:
   # The rust-version of Cargo.toml.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   check:

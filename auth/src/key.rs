@@ -21,6 +21,8 @@ use std::fmt;
 
 /// Shortest shared secret, in bytes: the output of SHA-256 (RFC 7518 §3.2).
 pub const SECRET_BYTES_MIN: usize = 32;
+/// The only reason for which the library refuses a secret.
+const EMPTY_SECRET: ConfigError = ConfigError::SecretTooShort { bytes: 0, least: SECRET_BYTES_MIN };
 /// Shortest RSA modulus, in bytes: 2048 bits.
 const RSA_MODULUS_BYTES_MIN: usize = 256;
 /// An uncompressed point: one format byte and two coordinates.
@@ -132,9 +134,10 @@ impl TokenKey {
                 let hashes = [(32, Algorithm::HS256), (48, Algorithm::HS384), (64, Algorithm::HS512)];
                 let opened = secret_candidates(content)?.into_iter().map(|secret| {
                     let fits = hashes.into_iter().filter(|(bytes, _)| secret.len() >= *bytes).map(|(_, alg)| alg);
-                    (fits.collect(), DecodingKey::from_secret(&secret))
+                    let key = DecodingKey::from_secret(&secret).map_err(|_| EMPTY_SECRET)?;
+                    Ok((fits.collect(), key))
                 });
-                Ok(opened.collect())
+                opened.collect()
             }
             Self::Public { alg, pem_or_der } => {
                 let algorithms = match alg.family() {
@@ -171,7 +174,8 @@ impl SigningKey {
             Self::Hmac(content) => {
                 let candidates = secret_candidates(content)?;
                 let secret = candidates.first().ok_or(ConfigError::NoKey)?;
-                Ok((Algorithm::HS256, EncodingKey::from_secret(secret)))
+                let key = EncodingKey::from_secret(secret).map_err(|_| EMPTY_SECRET)?;
+                Ok((Algorithm::HS256, key))
             }
             Self::Private { alg, pem_or_der } => {
                 let pem = as_pem(pem_or_der, KeyKind::Private);

@@ -32,8 +32,12 @@ fn verifier(key: TokenKey) -> Result<TokenVerifier, ConfigError> {
 }
 
 fn signed_with(secret: &[u8]) -> String {
-    jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "a"}), &EncodingKey::from_secret(secret))
-        .unwrap()
+    jsonwebtoken::encode(
+        &Header::new(Algorithm::HS256),
+        &json!({"sub": "a"}),
+        &EncodingKey::from_secret(secret).unwrap(),
+    )
+    .unwrap()
 }
 
 fn file(path: &str) -> Result<KeySource, ConfigError> {
@@ -112,7 +116,7 @@ fn a_secret_and_its_base64_text_are_the_same_key_however_the_file_was_saved() {
 
 #[test]
 fn a_binary_secret_stays_exactly_as_it_is() {
-    for end in [b'\n', b' ', b'"'] {
+    for end in *b"\n \"" {
         let mut bytes = secret();
         bytes[31] = end;
         let own = verifier(TokenKey::Hmac(bytes.clone())).unwrap();

@@ -177,7 +177,8 @@ fn neither_none_nor_hmac_triggers_a_key_fetch() {
     let unloaded = OpenIdVerifier::new(config()).unwrap();
     let modulus = published("RS256", Algorithm::RS256)["n"].as_str().unwrap().to_owned();
     let header = Header { kid: Some("RS256".to_owned()), ..Header::new(Algorithm::HS256) };
-    let forged = jsonwebtoken::encode(&header, &claims(), &EncodingKey::from_secret(modulus.as_bytes())).unwrap();
+    let forged =
+        jsonwebtoken::encode(&header, &claims(), &EncodingKey::from_secret(modulus.as_bytes()).unwrap()).unwrap();
     let (_, behind) = forged.split_once('.').unwrap();
     let none = format!("eyJhbGciOiJub25lIn0.{behind}");
     for token in [&forged, &none] {
@@ -269,15 +270,18 @@ fn configured_keys_and_issuers_are_offered_together() {
         internal: None,
     };
     let mut on = Authenticator::On(providers);
-    let key = EncodingKey::from_secret(&secret);
+    let key = EncodingKey::from_secret(&secret).unwrap();
     let own = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "own"}), &key).unwrap();
     let authenticate = |on: &Authenticator, token: &str| on.authenticate("token", token.as_bytes(), None, PEER, NOW_MS);
     assert_eq!(authenticate(&on, &own).unwrap().role, "own");
     assert!(matches!(authenticate(&on, &signed(&claims())), Err(AuthError::KeysNeeded { .. })));
     on.set_keys(ISSUER, key_set(&[published("RS256", Algorithm::RS256)]), NOW_MS);
     assert_eq!(authenticate(&on, &signed(&claims())).unwrap().role, "app");
-    let foreign =
-        jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "x"}), &EncodingKey::from_secret(&[9; 32]));
+    let foreign = jsonwebtoken::encode(
+        &Header::new(Algorithm::HS256),
+        &json!({"sub": "x"}),
+        &EncodingKey::from_secret(&[9; 32]).unwrap(),
+    );
     assert_eq!(
         authenticate(&on, &foreign.unwrap()),
         Err(AuthError::BadSignature),

@@ -40,7 +40,7 @@ fn verified(claim: &str, roles_claim: Option<&str>, claims: &Value) -> Principal
         roles_claim: roles_claim.map(str::to_owned),
         ..TokenVerifierConfig::new(vec![TokenKey::Hmac(secret.to_vec())])
     };
-    let token = jsonwebtoken::encode(&Header::default(), claims, &EncodingKey::from_secret(&secret)).unwrap();
+    let token = jsonwebtoken::encode(&Header::default(), claims, &EncodingKey::from_secret(&secret).unwrap()).unwrap();
     TokenVerifier::new(config).unwrap().verify(&token, NOW_MS).unwrap()
 }
 

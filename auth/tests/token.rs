@@ -48,7 +48,7 @@ fn rsa() -> TokenVerifier {
 
 /// Any claims, signed with the secret.
 fn signed(claims: &Value) -> String {
-    jsonwebtoken::encode(&Header::new(Algorithm::HS256), claims, &EncodingKey::from_secret(&secret())).unwrap()
+    jsonwebtoken::encode(&Header::new(Algorithm::HS256), claims, &EncodingKey::from_secret(&secret()).unwrap()).unwrap()
 }
 
 /// Any header and claims, with a signature given as bytes.
@@ -92,7 +92,7 @@ fn a_token_as_pulsar_makes_it_is_accepted() {
 
 #[test]
 fn a_long_secret_verifies_the_longer_hashes_too_as_pulsars_library_signs_with_them() {
-    let key = EncodingKey::from_secret(&secret());
+    let key = EncodingKey::from_secret(&secret()).unwrap();
     for algorithm in [Algorithm::HS384, Algorithm::HS512] {
         let token = jsonwebtoken::encode(&Header::new(algorithm), &json!({"sub": "a"}), &key).unwrap();
         assert!(hmac().verify(&token, NOW_MS).is_ok());
@@ -132,7 +132,8 @@ fn a_public_key_is_never_used_as_a_shared_secret() {
     // Algorithm confusion: sign with HS256, using the public key as the secret.
     for key in [RSA_PUBLIC.to_vec(), der(RSA_PUBLIC)] {
         let header = Header::new(Algorithm::HS256);
-        let token = jsonwebtoken::encode(&header, &json!({"sub": "admin"}), &EncodingKey::from_secret(&key)).unwrap();
+        let token =
+            jsonwebtoken::encode(&header, &json!({"sub": "admin"}), &EncodingKey::from_secret(&key).unwrap()).unwrap();
         let refused = rsa().verify(&token, NOW_MS).unwrap_err();
         assert!(matches!(&refused, AuthError::AlgorithmRefused { algorithm, .. } if algorithm == "HS256"), "{refused}");
     }
@@ -151,10 +152,11 @@ fn a_key_that_the_token_brings_along_is_ignored() {
     header.jku = Some("https://evil.example/keys".to_owned());
     header.kid = Some("../../etc/passwd' OR 1=1".to_owned());
     header.x5u = Some("file:///etc/passwd".to_owned());
-    let own = EncodingKey::from_secret(&[7; 40]);
+    let own = EncodingKey::from_secret(&[7; 40]).unwrap();
     let forged = jsonwebtoken::encode(&header, &json!({"sub": "admin"}), &own).unwrap();
     assert_eq!(hmac().verify(&forged, NOW_MS), Err(AuthError::BadSignature));
-    let honest = jsonwebtoken::encode(&header, &json!({"sub": "a"}), &EncodingKey::from_secret(&secret())).unwrap();
+    let honest =
+        jsonwebtoken::encode(&header, &json!({"sub": "a"}), &EncodingKey::from_secret(&secret()).unwrap()).unwrap();
     assert!(hmac().verify(&honest, NOW_MS).is_ok(), "the headers are ignored, not obeyed");
 }
 

@@ -163,7 +163,7 @@ fn p256_pair() -> Result<(Vec<u8>, Vec<u8>), String> {
 }
 
 fn rsa_pair() -> Result<(Vec<u8>, Vec<u8>), String> {
-    let key = rsa::RsaPrivateKey::new(&mut rsa::rand_core::OsRng, RSA_BITS).map_err(|error| error.to_string())?;
+    let key = rsa::PrivateKey::new(&mut getrandom::SysRng, RSA_BITS).map_err(|error| error.to_string())?;
     let secret = key.to_pkcs8_der().map_err(|error| error.to_string())?;
     let public = key.to_public_key().to_public_key_der().map_err(|error| error.to_string())?;
     Ok((secret.as_bytes().to_vec(), public.as_bytes().to_vec()))

@@ -1,5 +1,6 @@
 //! Networking: node identities, TLS, sockets, connections between nodes, and outgoing HTTP.
 
+pub mod crypto;
 pub mod http_client;
 pub mod identity;
 pub mod peer;

@@ -34,7 +34,7 @@ impl Proxies {
                 .push(format!("{name} is ignored: only a proxy of the form http://[user:password@]host:port works"));
             String::new()
         });
-        Self(Some(Arc::new(Matcher::builder().http(http).https(https).no(exempt).build())))
+        Self(Some(Arc::new(Matcher::builder().http(http).https(https).no(exempt).build_lossy())))
     }
 
     pub(crate) fn select(&self, url: &Uri) -> Option<Intercept> {

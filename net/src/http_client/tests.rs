@@ -148,11 +148,14 @@ async fn plaintext_goes_to_the_proxy_in_absolute_form() {
 fn tls() -> (TlsAcceptor, Tls) {
     let made = rcgen::generate_simple_self_signed(["s3.invalid".to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-    let server = rustls::ServerConfig::builder().with_no_client_auth();
+    let provider = Arc::new(crate::crypto::provider());
+    let server = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider));
+    let server = server.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let server = server.with_single_cert(vec![made.cert.der().clone()], key).unwrap();
     let mut roots = rustls::RootCertStore::empty();
     roots.add(made.cert.der().clone()).unwrap();
-    let client = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let client = rustls::ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let client = client.with_root_certificates(roots).with_no_client_auth();
     (Arc::new(server).into(), Tls::loaded(Ok(Arc::new(client)), ToString::to_string))
 }
 

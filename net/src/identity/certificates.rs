@@ -199,7 +199,7 @@ struct GeneratedFiles {
 
 fn generate(region: &RegionName) -> Result<GeneratedFiles, rcgen::Error> {
     let ca_params = ca_params(region)?;
-    let ca_key = KeyPair::generate()?;
+    let ca_key = crate::crypto::generate_key()?;
     let ca = ca_params.self_signed(&ca_key)?.pem();
     let ca_key_pem = ca_key.serialize_pem();
     let (cert, key) = issue(region, &Issuer::new(ca_params, ca_key))?;
@@ -231,7 +231,7 @@ fn issue(region: &RegionName, issuer: &Issuer<'_, KeyPair>) -> Result<(String, S
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     set_dates(&mut params);
-    let key = KeyPair::generate()?;
+    let key = crate::crypto::generate_key()?;
     Ok((params.signed_by(&key, issuer)?.pem(), key.serialize_pem()))
 }
 

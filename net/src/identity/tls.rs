@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The crypto provider. Clients prefer AES-128: it is as strong as the key exchange and needs 10 rounds instead of 14. All other
 /// suites are offered and accepted too.
 pub fn provider() -> Arc<CryptoProvider> {
-    let mut provider = rustls::crypto::ring::default_provider();
+    let mut provider = crate::crypto::provider();
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)
 }

@@ -55,7 +55,7 @@ pub(crate) async fn serve(
             shared.log_rejection(from, &reason);
             if let Some(reader) = reader {
                 // It keeps its handshake permit, and gets the same timeout again to read the reason.
-                let _ = tokio::time::timeout(limit, handshake::send_rejection(reader, &reason)).await;
+                let _ = tokio::time::timeout(limit, handshake::send_rejection(*reader, &reason)).await;
             }
             return;
         }
@@ -74,7 +74,11 @@ pub(crate) async fn serve(
 }
 
 /// Runs the TLS and node handshakes. An error includes the reader if the reason can still be sent to the peer.
-async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admitted, (String, Option<FrameReader>)> {
+async fn admit(
+    shared: &Shared,
+    tcp: TcpStream,
+    from: SocketAddr,
+) -> Result<Admitted, (String, Option<Box<FrameReader>>)> {
     let end =
         TlsSide::server(Arc::clone(&shared.server)).map_err(|error| (format!("cannot start TLS: {error}"), None))?;
     let socket = Socket::open(tcp, end, BUFFER_LIMITS).await;
@@ -82,14 +86,14 @@ async fn admit(shared: &Shared, tcp: TcpStream, from: SocketAddr) -> Result<Admi
     let mut reader = FrameReader::new(socket, shared.limits.frame_bytes_max);
     let request = match handshake::read_request(&mut reader).await {
         Ok(request) => request,
-        Err(ReadError::Protocol(reason)) => return Err((reason, Some(reader))),
+        Err(ReadError::Protocol(reason)) => return Err((reason, Some(Box::new(reader)))),
         Err(ReadError::Socket(error)) => return Err((explain(&error, shared), None)),
         Err(ReadError::Closed) => return Err(("the peer closed the connection during the handshake".to_owned(), None)),
     };
     let checked = shared.validate_hello(&request.hello);
     match checked.and_then(|()| handshake::check_target(&shared.hello(), request.to)) {
         Ok(()) => Ok(Admitted { reader, request, from }),
-        Err(reason) => Err((reason, Some(reader))),
+        Err(reason) => Err((reason, Some(Box::new(reader)))),
     }
 }
 

@@ -42,7 +42,7 @@ pub fn client_config(
     options: &ClientTlsOptions,
     warnings: &mut Vec<String>,
 ) -> Result<Arc<rustls::ClientConfig>, FileError> {
-    let mut provider = rustls::crypto::ring::default_provider();
+    let mut provider = crate::crypto::provider();
     // As between nodes, prefer AES-128: it is as strong as the key exchange and needs fewer rounds.
     provider.cipher_suites.sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     let provider = Arc::new(provider);

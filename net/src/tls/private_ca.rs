@@ -64,7 +64,7 @@ pub fn ensure_certificates(dir: &Path, names: &BTreeSet<String>) -> Result<Gener
 
 fn generate_ca(trust: &Path, key_path: &Path) -> Result<(), FileError> {
     let failed = |error: rcgen::Error| FileError::new(trust, format!("it cannot be generated: {error}"));
-    let key = KeyPair::generate().map_err(failed)?;
+    let key = crate::crypto::generate_key().map_err(failed)?;
     // A suffix distinguishes two such CAs in one trust store.
     let number: String = key.public_key_raw().iter().rev().take(4).map(|byte| format!("{byte:02x}")).collect();
     let mut params = ca_params(&format!("Meridian private authority {number}"));
@@ -111,7 +111,7 @@ fn issue_server_certificate(
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     set_dates(&mut params, SERVER_DAYS);
-    let key = KeyPair::generate().map_err(failed)?;
+    let key = crate::crypto::generate_key().map_err(failed)?;
     let issuer = Issuer::new(ca_params(&issuer_name), issuer_key);
     let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
     write(&own.server, &format!("{}{}", certificate.pem(), key.serialize_pem()), 0o600)
@@ -126,7 +126,7 @@ fn set_dates(params: &mut CertificateParams, days: u64) {
 
 /// Whether the existing server certificate can still be used.
 fn is_usable(server: &Path, ca: &CertificateDer<'_>, names: &BTreeSet<String>, now_s: u64) -> bool {
-    let provider = rustls::crypto::ring::default_provider();
+    let provider = crate::crypto::provider();
     let Ok(pair) = CertificateAndKey::read(server, server, &provider) else { return false };
     let Some(leaf) = pair.certified.cert.first() else { return false };
     let (Ok((_, parsed)), Ok((_, issuer))) = (X509Certificate::from_der(leaf), X509Certificate::from_der(ca)) else {

@@ -86,7 +86,7 @@ impl ProtocolSettings {
     }
 
     pub(crate) fn provider(&self) -> Arc<CryptoProvider> {
-        let mut provider = rustls::crypto::ring::default_provider();
+        let mut provider = crate::crypto::provider();
         if !self.suites.is_empty() {
             provider.cipher_suites.retain(|suite| self.suites.contains(&suite.suite()));
             let rank = |suite: CipherSuite| self.suites.iter().position(|wanted| *wanted == suite);
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn every_suite_of_the_library_has_its_names_and_the_order_is_kept() {
-        for suite in &rustls::crypto::ring::default_provider().cipher_suites {
+        for suite in &crate::crypto::provider().cipher_suites {
             assert!(SUITES.iter().any(|(known, _, _)| *known == suite.suite()), "{:?}", suite.suite());
         }
         let mut rules = ProtocolSettings::default();

@@ -29,7 +29,7 @@ pub(crate) fn configs(version: &'static SupportedProtocolVersion) -> (Arc<Client
     // One suite for each version: tests encrypt with the keys of a session.
     let suites =
         vec![ring::cipher_suite::TLS13_AES_128_GCM_SHA256, ring::cipher_suite::TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256];
-    let provider = Arc::new(CryptoProvider { cipher_suites: suites, ..ring::default_provider() });
+    let provider = Arc::new(CryptoProvider { cipher_suites: suites, ..crate::crypto::provider() });
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build();
     let (chain, key) = certificate(&issuer, "localhost");
     let server = ServerConfig::builder_with_provider(Arc::clone(&provider))

@@ -304,7 +304,7 @@ impl Session {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let timeout_at = Some(self.timeout_at).filter(|_| !self.accepted);
+        let timeout_at = (!self.accepted).then_some(self.timeout_at);
         match &self.phase {
             Phase::Serving(handler) => {
                 earliest(timeout_at, earliest(handler.next_deadline(), self.reconnects.next_deadline()))

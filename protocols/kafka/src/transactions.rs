@@ -191,7 +191,7 @@ pub(crate) fn commit_offsets(
     let producer = epoch_of(request.producer_id, request.producer_epoch);
     let op = GroupOp::Commit {
         member: member(&request.member_id, request.group_instance_id.as_ref()),
-        generation: request.generation_id,
+        generation: request.generation_id_or_member_epoch,
         offsets: offsets.collect(),
     };
     let count = op.items();

@@ -86,7 +86,7 @@ pub(crate) fn split_key(key: &[u8]) -> Option<(u64, &[u8])> {
 }
 
 pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).unwrap_or_default()
+    postcard::to_vec(value).unwrap_or_default()
 }
 
 pub(crate) fn decode<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Option<T> {

@@ -250,7 +250,7 @@ impl Coordinator {
             }
             GroupOp::List => {
                 // The request's own name may be that of a group, which is out of the map now.
-                let own = Some((&name, &slot)).filter(|_| slot.exists());
+                let own = slot.exists().then_some((&name, &slot));
                 let shown = self.groups.iter().chain(own).filter(|(name, _)| catalog.may_use(name));
                 let list = shown.map(|(name, slot)| slot.group.summary(name)).chain(self.share.list(catalog)).collect();
                 self.responses.push((to, Ok(GroupReply::Listed(list))));

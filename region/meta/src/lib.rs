@@ -21,6 +21,8 @@
 //! **Out of scope**  The state machine (`meta-api`), the network between nodes ([`PeerTransport`]), membership policy and the
 //! lock on the data directory (`server`).
 
+#![expect(clippy::result_large_err, reason = "openraft defines these errors, and its traits return them unboxed")]
+
 mod apply_ahead;
 mod election;
 mod error;

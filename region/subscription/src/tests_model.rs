@@ -203,8 +203,8 @@ impl World {
         };
         let spec = ConsumerSpec {
             priority_level: i32::try_from(self.rng.below(2)).unwrap(),
-            key_shared: Some(KeySharedSpec { mode, order: self.setup.order })
-                .filter(|_| self.setup.kind == SubType::KeyShared),
+            key_shared: (self.setup.kind == SubType::KeyShared)
+                .then_some(KeySharedSpec { mode, order: self.setup.order }),
             epoch: Some(0),
             ..Fixture::spec(id, self.setup.kind)
         };

@@ -51,7 +51,7 @@ impl ServerCertVerifier for AcceptAnyCert {
 
 /// A client configuration with any identity and ALPN protocol.
 fn client_config(identity: Option<&Region>, alpn: &str) -> ClientConfig {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(net::crypto::provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()

@@ -167,7 +167,7 @@ impl KeyRecord {
         let (nonce, text) = bytes.split_at_mut(NONCE_LEN);
         let nonce = Nonce::try_assume_unique_for_key(nonce).map_err(|_| KeyError::Damaged)?;
         let plain = master.wrapping_key(owner).open_in_place(nonce, self.aad(), text).map_err(|_| KeyError::Damaged)?;
-        let copy = |from: &[u8]| {
+        let copy = |from: &[u8; SECRET_BYTES]| {
             let Ok(secret) = Secret::filled(|to| {
                 to.copy_from_slice(from);
                 Ok::<(), Infallible>(())
@@ -176,7 +176,7 @@ impl KeyRecord {
         };
         // Reserve space for a rotation, so that no reallocation leaves a copy behind.
         let mut secrets = Vec::with_capacity(self.versions.len() + 1);
-        secrets.extend(plain.chunks_exact(SECRET_BYTES).map(copy));
+        secrets.extend(plain.as_chunks().0.iter().map(copy));
         Ok(secrets)
     }
 

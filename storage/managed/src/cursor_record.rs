@@ -319,8 +319,8 @@ fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
         PARTIAL => {
             let position = take_position(rest)?;
             let words = take_length(rest, 8)?;
-            let words = take(rest, words * 8, "ack set")?.chunks_exact(8);
-            let words = words.map(|word| word.iter().rev().fold(0, |value, byte| value << 8 | u64::from(*byte)));
+            let (words, _) = take(rest, words * 8, "ack set")?.as_chunks::<8>();
+            let words = words.iter().map(|word| u64::from_le_bytes(*word));
             CursorOp::Partial { id, position, left: AckSet::from_words(words.collect()) }
         }
         RESET => CursorOp::Reset { id, to: take_position(rest)? },

@@ -35,6 +35,8 @@ impl Project {
     ) -> Result<Self, Error> {
         let mut builder =
             GoogleCloudStorageBuilder::new().with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() });
+        // A batch hides the error of each deletion from the transport, and needs the JSON API.
+        builder = builder.with_disable_bulk_delete(true);
         if let Some(endpoint) = &options.endpoint {
             builder =
                 builder.with_base_url(parse_url("Google Cloud Storage", endpoint)?.as_str().trim_end_matches('/'));

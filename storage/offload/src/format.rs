@@ -149,7 +149,8 @@ pub fn decode_index(extent: &Extent, stored: &[u8]) -> Result<Vec<Block>, Format
     let mut entry = extent.first_entry;
     let mut offset = extent.start;
     let mut blocks = Vec::new();
-    for mut row in stored.chunks_exact(INDEX_ROW_BYTES) {
+    for row in stored.as_chunks::<INDEX_ROW_BYTES>().0 {
+        let mut row = row.as_slice();
         let entries = entry..entry.saturating_add(row.get_u32_le().into());
         let bytes = offset..offset.saturating_add(row.get_u32_le().into());
         entry = entries.end;

@@ -110,7 +110,7 @@ impl Reservation<'_> {
         let limit = if is_steady { u64::MAX } else { self.total_max.saturating_sub(bytes / 4) }; // I2
         let own = self.share.bytes;
         let resized = |total: u64| (total - own).checked_add(bytes).filter(|total| *total <= limit);
-        let Ok(previous) = self.share.total.fetch_update(Relaxed, Relaxed, resized) else { return false };
+        let Ok(previous) = self.share.total.try_update(Relaxed, Relaxed, resized) else { return false };
         self.share.bytes = bytes;
         self.settled_bytes = if previous - own + bytes <= self.budget { bytes } else { self.settled_bytes.min(bytes) };
         true

@@ -24,7 +24,7 @@ const CLEANED_UP_TO: &str = "cleanedUpTo";
 pub(crate) async fn run(worker: Arc<Worker>) {
     let region = &worker.region;
     let mut tasks = BTreeMap::new();
-    for round in 1u64.. {
+    for round in 1..=u64::MAX {
         tokio::time::sleep(INTERVAL).await;
         if round.is_multiple_of(INTERVALS_PER_EVICTION) {
             let wanted =

@@ -23,7 +23,7 @@ fn wide(text: &str) -> Vec<u8> {
 fn presented(dir: &TestDir, certificate: &[u8], key: &[u8]) -> Vec<CertificateDer<'static>> {
     let certificate = dir.write("tls.crt", certificate);
     let key = dir.write("tls.key", key);
-    let provider = rustls::crypto::ring::default_provider();
+    let provider = crate::crypto::provider();
     let pair = crate::tls::pair::CertificateAndKey::read(&certificate, &key, &provider)
         .unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(pair.warnings, Vec::<String>::new());

@@ -59,7 +59,7 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             refuse(parts, id, job, message, env);
         } else {
             let sender = parts.outbox.purpose(job).and_then(Purpose::client);
-            let body_bytes = Some(body_bytes).filter(|_| message.deliver_at_ms <= Some(env.now().wall_ms));
+            let body_bytes = (message.deliver_at_ms <= Some(env.now().wall_ms)).then_some(body_bytes);
             body_bytes.into_iter().for_each(|bytes| queue.backlog.on_write(bytes));
             if queue.writing_bytes == 0 {
                 queue.write_progress_at = env.now().mono;

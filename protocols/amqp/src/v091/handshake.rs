@@ -43,7 +43,9 @@ pub(crate) struct Hello {
 
 impl Hello {
     pub(crate) fn encode(&self) -> Bytes {
-        postcard::to_extend(self, vec![HELLO_TAG]).expect("plain fields").into()
+        let mut bytes = vec![HELLO_TAG];
+        postcard::to_extend(self, &mut bytes).expect("plain fields");
+        bytes.into()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {

@@ -59,7 +59,8 @@ impl Header {
             self.ends_entry = index + 1 == count;
             self.starts_snapshot = entry.starts_snapshot && index == 0;
             self.ends_snapshot = entry.ends_snapshot && self.ends_entry;
-            let header = postcard::to_extend(self, vec![FORMAT]).expect("a header has only numbers");
+            let mut header = vec![FORMAT];
+            postcard::to_extend(self, &mut header).expect("a header has only numbers");
             self.sequence += 1;
             [&header, piece].concat().into()
         });

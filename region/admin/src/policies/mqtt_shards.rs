@@ -19,7 +19,7 @@ pub(crate) fn check(context: &Context<'_>, namespace: &NamespaceName, policies: 
     if !Shard::is_valid_count(count) {
         return Err(invalid(count.into()));
     }
-    let own = Some(context.directory().cluster_name()).filter(|_| !context.core.is_format_16_enabled());
+    let own = (!context.core.is_format_16_enabled()).then(|| context.directory().cluster_name());
     match own.cloned().or_else(|| context.core.peer_without(&Capability::mqtt_shards(), namespace)) {
         Some(region) => {
             Err(ApiError::bad_value(format!("MQTT shards need data format 16: upgrade every node of region {region}")))

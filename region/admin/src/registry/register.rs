@@ -129,7 +129,7 @@ fn guid(definition: &Definition, text: &str) -> String {
     let mut references = definition.references.clone();
     references.sort();
     let content = sorted_text(json!([definition.format, text, references, definition.contract]));
-    let hex = format!("{:x}", Sha256::digest(content));
+    let hex: String = Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect();
     [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..32]].join("-")
 }
 

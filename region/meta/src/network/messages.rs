@@ -173,8 +173,9 @@ impl PeerResponse {
 }
 
 fn encode(message: &impl Serialize) -> Result<Vec<u8>, PeerCodecError> {
-    let damaged = |error: postcard::Error| PeerCodecError::Damaged { bytes: 0, what: error.to_string() };
-    let mut bytes = postcard::to_extend(message, vec![FORMAT]).map_err(damaged)?;
+    let mut bytes = vec![FORMAT];
+    postcard::to_extend(message, &mut bytes)
+        .map_err(|error| PeerCodecError::Damaged { bytes: 0, what: error.to_string() })?;
     let crc = crc32c::crc32c(&bytes);
     bytes.extend_from_slice(&crc.to_le_bytes());
     // PeerMessages I1

@@ -136,12 +136,12 @@ impl OpenFile<File> {
         let mut file = OpenOptions::new().create(true).append(true).read(true).mode(0o600).open(path)?;
         file.set_permissions(Permissions::from_mode(0o600))?; // I3
         let bytes = file.seek(SeekFrom::End(0))?;
-        let mut last = [b'\n'];
+        let mut last = *b"\n";
         if bytes > 0 {
             file.seek(SeekFrom::End(-1))?;
             file.read_exact(&mut last)?;
         }
-        Ok(Self { file, bytes, torn: last != [b'\n'] })
+        Ok(Self { file, bytes, torn: last != *b"\n" })
     }
 }
 

@@ -103,6 +103,7 @@ impl SessionRegistry {
     }
 
     /// Handles a request that publishes or consumes; returns any other request.
+    #[expect(clippy::result_large_err, reason = "a box would cost every admin request an allocation")]
     pub(super) async fn try_handle(&self, peer: &ConnState, request: Request) -> Result<Response, Request> {
         let conn = ConnId(self.conns.fetch_add(1, Ordering::Relaxed) + 1);
         let head = read_head(peer, conn, &request);

@@ -130,7 +130,7 @@ fn certificates(host: &str) -> (tempfile::TempDir, std::path::PathBuf, TlsAccept
     std::fs::write(&trust, authority.pem()).unwrap();
     let chain = vec![CertificateDer::from(certificate.der().to_vec())];
     let key = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
-    let server = ServerConfig::builder_with_provider(Arc::new(tokio_rustls::rustls::crypto::ring::default_provider()))
+    let server = ServerConfig::builder_with_provider(Arc::new(net::crypto::provider()))
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

@@ -35,7 +35,7 @@ impl FilesList {
         if files.len() % Self::FILE_BYTES != 0 {
             return None;
         }
-        let sealed = files.chunks_exact(Self::FILE_BYTES).map(|raw| {
+        let sealed = files.as_chunks::<{ Self::FILE_BYTES }>().0.iter().map(|raw| {
             let footer = FooterRef { offset: record::u64_at(raw, 8), len: record::u64_at(raw, 16) };
             (FileId(record::u64_at(raw, 0)), footer)
         });

@@ -189,7 +189,7 @@ impl FileIndex {
                 cached: counted & CACHED != 0,
                 mark,
                 lac: EntryId(i64_at(raw, 8)),
-                runs: raw_runs.chunks_exact(RUN_BYTES).map(decode_run).collect(),
+                runs: raw_runs.as_chunks().0.iter().map(decode_run).collect(),
             };
             index.run_count += ledger.runs.len();
             index.ledgers.insert(LedgerId(u64_at(raw, 0)), ledger);
@@ -224,7 +224,7 @@ fn decode_flags(flags: u32, has_power_loss: bool) -> (bool, Option<LimboMark>) {
     (flags & 1 != 0, (mark.loss > 0 || has_power_loss).then_some(mark))
 }
 
-fn decode_run(raw: &[u8]) -> FileRun {
+fn decode_run(raw: &[u8; RUN_BYTES]) -> FileRun {
     FileRun {
         first: EntryId(i64_at(raw, 0)),
         count: u32_at(raw, 8),

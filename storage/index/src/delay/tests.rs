@@ -172,7 +172,7 @@ fn crash(world: &mut World, outcomes: &mut Outcomes) {
     world.crash();
     world.settle();
     for (position, possible) in outcomes {
-        let found = Some(world.due_ms(*position)).filter(|_| !world.index.is_cancelled(*position));
+        let found = (!world.index.is_cancelled(*position)).then(|| world.due_ms(*position));
         let same = |due_ms: Option<u64>| due_ms.map(|due_ms| due_ms.max(world.now_ms()));
         assert!(possible.iter().any(|(_, due_ms)| same(*due_ms) == same(found)), "{position}: {found:?} {possible:?}");
         *possible = vec![(0, found)];

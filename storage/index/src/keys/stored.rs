@@ -103,7 +103,8 @@ pub(crate) fn commit(seed: Seed, coverage: Coverage, runs: &[StoredRun]) -> SetC
     let manifest = Manifest { seed, coverage, runs: runs.iter().map(record).collect() };
     let version = if coverage.has_byte_keys && coverage.has_binary_keys { BYTE_KEYS_VERSION } else { VERSION };
     let version = if coverage.has_tags { version | HAS_TAGS } else { version };
-    let state = postcard::to_extend(&manifest, vec![version]).expect("a vector grows");
+    let mut state = vec![version];
+    postcard::to_extend(&manifest, &mut state).expect("a vector grows");
     SetCommit { set: SetName::Keys, ledgers: runs.iter().map(|run| run.ledger).collect(), state: state.into() }
 }
 

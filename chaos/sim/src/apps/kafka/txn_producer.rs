@@ -102,7 +102,7 @@ impl TxnProducer {
             .with_producer_epoch(identity.epoch)
             .with_group_id(text(&member.group))
             .with_member_id(member.id.clone())
-            .with_generation_id(member.epoch)
+            .with_generation_id_or_member_epoch(member.epoch)
             .with_topics(vec![topic]);
         // Kafka Streams shuts down on any other error here.
         let handled =

@@ -98,7 +98,10 @@ async fn deployment(
     let mut difference = Value::Null;
     if !options.is_new_namespace {
         let (digest, url) = match &code {
-            Some(Code::File { content, .. }) => (format!("&sha256={:x}", Sha256::digest(content)), None),
+            Some(Code::File { content, .. }) => {
+                let digest: String = Sha256::digest(content).iter().map(|byte| format!("{byte:02x}")).collect();
+                (format!("&sha256={digest}"), None)
+            }
             url => (String::new(), url.as_ref()),
         };
         difference = dry_run(&format!("{digest}&skipConnectionTest=true"), url).await?.json();

@@ -90,8 +90,9 @@ impl Model {
         let reported: Vec<Confirmed> = (0..self.has.len())
             .map(|index| Confirmed {
                 up_to: at(self.has[index]),
-                waiting_since_ms: Some(self.now.wall_ms - u64::try_from(self.age(index).as_millis()).unwrap())
-                    .filter(|_| self.is_known),
+                waiting_since_ms: self
+                    .is_known
+                    .then(|| self.now.wall_ms - u64::try_from(self.age(index).as_millis()).unwrap()),
                 is_exempt: self.catching_up == Some(index),
             })
             .collect();

@@ -45,7 +45,7 @@ impl RequestMemory {
     pub(super) fn resize(&mut self, now: Mono, buffered_bytes: usize) -> Result<(), &'static str> {
         let units = buffered_bytes / UNIT_BYTES;
         let resized = |total| Some(total - self.held + units).filter(|total| *total <= UNITS_MAX);
-        if units != self.held && self.pool.0.fetch_update(Relaxed, Relaxed, resized).is_ok() {
+        if units != self.held && self.pool.0.try_update(Relaxed, Relaxed, resized).is_ok() {
             self.held = units;
         }
         self.deadline = (units > 0).then(|| self.deadline.unwrap_or(now + HOLD_MAX));

@@ -12,7 +12,12 @@ type Acks = Vec<(Position, Option<AckSet>)>;
 
 /// Of every four entries the second is acknowledged and the fourth partly.
 fn with_holes(positions: &[Position]) -> Acks {
-    positions.chunks_exact(4).flat_map(|four| [(four[1], None), (four[3], Some(AckSet::from_wire(&[5])))]).collect()
+    positions
+        .as_chunks::<4>()
+        .0
+        .iter()
+        .flat_map(|four| [(four[1], None), (four[3], Some(AckSet::from_wire(&[5])))])
+        .collect()
 }
 
 /// Acknowledges, and returns the bytes written to each cursor ledger meanwhile.

@@ -57,7 +57,12 @@ impl<'a> Lines<'a> {
             self.rest.iter().position(|byte| is_end(*byte)).map(|at| at + 1)
         } else {
             let low = usize::from(self.encoding == UTF_16BE);
-            self.rest.chunks_exact(2).position(|unit| is_end(unit[low]) && unit[1 - low] == 0).map(|at| 2 * at + 2)
+            self.rest
+                .as_chunks::<2>()
+                .0
+                .iter()
+                .position(|unit| is_end(unit[low]) && unit[1 - low] == 0)
+                .map(|at| 2 * at + 2)
         };
         let length = length.or_else(|| (self.is_final && !self.rest.is_empty()).then_some(self.rest.len()))?;
         let (text, is_invalid) = self.encoding.decode_without_bom_handling(self.rest.split_off(..length)?);

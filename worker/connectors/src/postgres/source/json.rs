@@ -39,7 +39,7 @@ fn write_scalar(out: &mut String, scalar: Scalar, text: &str) {
         }
         Scalar::Bytes => {
             let digit = |byte: u8| char::from(byte).to_digit(16).unwrap_or(0) as u8;
-            let pairs = text.as_bytes().chunks_exact(2).skip(1);
+            let pairs = text.as_bytes().as_chunks::<2>().0.iter().skip(1);
             let bytes: Vec<_> = pairs.map(|pair| (digit(pair[0]) << 4) | digit(pair[1])).collect();
             out.extend(["\"", &STANDARD.encode(bytes), "\""]);
         }

@@ -96,7 +96,7 @@ pub(super) fn parse(body: &[u8]) -> Result<Message<'_>, Error> {
         b'I' | b'U' | b'D' => {
             let mut change = Change { oid: fields.u32()?, old: None, new: None };
             while !fields.0.is_empty() {
-                let side = if fields.array()? == [b'N'] { &mut change.new } else { &mut change.old };
+                let side = if fields.array()? == *b"N" { &mut change.new } else { &mut change.old };
                 *side = Some(fields.tuple()?);
             }
             if tag == b'U' {

@@ -1,7 +1,7 @@
 //! Crash tests at every step of building, receiving, installing and purging a snapshot.
 
 use super::*;
-use openraft::storage::{RaftLogStorage as _, Snapshot};
+use openraft::storage::Snapshot;
 use openraft::{RaftSnapshotBuilder as _, StorageHelper};
 use std::collections::BTreeSet;
 

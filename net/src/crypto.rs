@@ -1,0 +1,15 @@
+//! The cryptography of every TLS connection.
+
+use rcgen::KeyPair;
+use rustls::crypto::CryptoProvider;
+
+/// The provider that is backed by `ring`.
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, but needs no further C library in the build")]
+pub fn provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
+/// A key for a certificate. `rcgen` would choose P-384, whose handshakes take several times the CPU time.
+pub(crate) fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+}
