@@ -11,7 +11,7 @@ const about = (name) => {
   return `${name} ${version} (${license})`;
 };
 const js = `// Generated from console/src by \`npm run bundle\`. Holds ${SHIPPED.map(about).join(" and ")}: see LICENSES.txt.`;
-const options = { bundle: true, minify: true, lineLimit: 500, format: "esm", target: "es2023", write: false };
+const options = { bundle: true, minify: true, lineLimit: 500, format: "esm", target: "es2024", write: false };
 
 const files = {
   "ui/app.js": buildSync({ entryPoints: ["src/app.js"], banner: { js }, ...options }).outputFiles[0].text,

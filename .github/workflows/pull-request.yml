@@ -19,7 +19,7 @@ defaults:
 
 env:
   # The rust-version of Cargo.toml.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   # The README's test command as a newcomer runs it: unoptimised, without caches, and without root.
@@ -30,6 +30,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo xtask test
 
@@ -41,6 +42,14 @@ jobs:
         with:
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-python@v5
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: console/package.json
       - uses: actions/setup-go@v5
         with:
           go-version-file: chaos/live/clients/go/go.mod

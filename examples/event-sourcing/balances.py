@@ -29,5 +29,5 @@ try:
     while True:
         apply(reader.read_next())
         print(f"live: {dict(balances)}", flush=True)
-except (KeyboardInterrupt, pulsar.Interrupted):
+except KeyboardInterrupt, pulsar.Interrupted:
     client.close()

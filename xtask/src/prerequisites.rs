@@ -2,6 +2,7 @@
 //!
 //! Rust and a C compiler need no check: cargo cannot build xtask without them.
 
+use crate::python::INTERPRETER;
 use crate::steps::Outcome;
 use std::process::{Command, Stdio};
 
@@ -15,14 +16,13 @@ struct Probe {
 /// Only the first failure of a list is reported, because its later probes fail for the same reason.
 const PROBES: [&[Probe]; 2] = [
     &[
-        Probe { command: &["python3", "-c", ""], remedy: "python3 is not on the PATH: install Python 3.11 or later" },
         Probe {
-            command: &["python3", "-c", "import sys; sys.exit(sys.version_info < (3, 11))"],
-            remedy: "python3 is older than 3.11: put a later version first on the PATH",
+            command: &[INTERPRETER, "-c", ""],
+            remedy: "python3.14 is not on the PATH: install Python 3.14, the latest version that has Pulsar's client",
         },
         Probe {
-            command: &["python3", "-c", "import ensurepip, venv"],
-            remedy: "python3 cannot create a virtual environment: on Debian or Ubuntu, install python3-venv",
+            command: &[INTERPRETER, "-c", "import ensurepip, venv"],
+            remedy: "python3.14 cannot create a virtual environment: on Debian or Ubuntu, install python3.14-venv",
         },
     ],
     &[Probe { command: &["bash", "-c", ""], remedy: "bash is not on the PATH: install it" }],

@@ -6,6 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+/// The version in `.python-version`. `pulsar-client` and `confluent-kafka` have no build for 3.15.
+pub(crate) const INTERPRETER: &str = "python3.14";
 const VENV: &str = ".venv";
 /// The directory of the requirements files, which pin exact versions.
 const REQUIREMENTS: &str = "chaos/live";
@@ -40,10 +42,10 @@ fn install(root: &Path, files: &[&str]) -> Result<()> {
 
     // Starting anew removes the packages that a changed file no longer lists.
     let is_outdated = files.iter().any(|file| venv.join(file).exists() && !is_installed(file));
-    let is_usable = is_installed(QUICK_FILE) && tool(root, "python").exists();
+    let is_usable = is_installed(QUICK_FILE) && tool(root, INTERPRETER).exists();
     if is_outdated || !is_usable {
-        let created = steps::execute(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv));
-        ensure!(created == Outcome::Passed, "python3 cannot create {}", venv.display());
+        let created = steps::execute(Command::new(INTERPRETER).args(["-m", "venv", "--clear"]).arg(&venv));
+        ensure!(created == Outcome::Passed, "{INTERPRETER} cannot create {}", venv.display());
     }
 
     for file in files {
@@ -70,4 +72,13 @@ fn is_copy(copy: &Path, original: &Path) -> bool {
 /// The path of an executable in the environment.
 pub(crate) fn tool(root: &Path, name: &str) -> PathBuf {
     root.join(VENV).join("bin").join(name)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_interpreter_has_the_version_that_other_tools_select() {
+        let version = include_str!("../../.python-version").trim();
+        assert_eq!(super::INTERPRETER, format!("python{version}"));
+    }
 }

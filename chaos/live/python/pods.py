@@ -19,7 +19,7 @@ def step_apart(folder):
     if INSIDE not in os.environ:
         try:
             subprocess.run([*APART, "ip", "link", "set", "lo", "up"], check=True, capture_output=True)
-        except (OSError, subprocess.CalledProcessError):
+        except OSError, subprocess.CalledProcessError:
             return False
         sys.stdout.flush()
         os.execvpe(APART[0], [*APART, sys.executable, *sys.orig_argv[1:]], {**os.environ, INSIDE: "1"})

@@ -9,12 +9,11 @@ import re
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from functools import reduce
-from typing import TypeAlias
 
 from .paths import route_of
 from .relay import Exchange
 
-Json: TypeAlias = dict[str, "Json"] | list["Json"] | str | int | float | bool | None
+type Json = dict[str, Json] | list[Json] | str | int | float | bool | None
 
 FIELD = re.compile(r"[A-Za-z_]\w*")
 DATE = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)")

@@ -11,22 +11,11 @@ const [TOPIC_WIDTH, FUNCTION_WIDTH, GAP, ROW] = [124, 176, 28, 96];
 /** `x` is the left edge and `y` the centre. @typedef {{ kind: Kind, name: string, column: number, x: number, y: number, width: number }} Box */
 /** @typedef {{ from: Box, to: Box, isDeadLetter?: boolean }} Edge */
 
-/** `Map.groupBy`, which Node.js 20 lacks. @template T, K @param {Iterable<T>} items @param {(item: T) => K} keyOf @returns {Map<K, T[]>} */
-function groupBy(items, keyOf) {
-  const groups = new Map();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push(item);
-  }
-  return groups;
-}
-
 /** Splits functions into sets that are connected by topics. @param {FunctionRow[]} functions */
 function components(functions) {
   const topicsOf = (/** @type {FunctionRow} */ one) => [...one.inputs, one.output, one.deadLetterTopic].filter(Boolean);
   const uses = functions.flatMap((one) => topicsOf(one).map((topic) => ({ topic, one })));
-  const byTopic = groupBy(uses, (use) => use.topic);
+  const byTopic = Map.groupBy(uses, (use) => use.topic);
   const remaining = new Set(functions);
   const found = [];
   for (const first of remaining) {
@@ -48,7 +37,7 @@ function components(functions) {
  * @param {FunctionRow[]} functions @returns {Graph[][]}
  */
 export function pagesOf(functions) {
-  const groups = groupBy(functions.toSorted(nameOrder), (one) => one.pipeline ?? "");
+  const groups = Map.groupBy(functions.toSorted(nameOrder), (one) => one.pipeline ?? "");
   const pipelines = [...groups.keys()].filter(Boolean).sort();
   const sets = [
     ...pipelines.map((name) => components(groups.get(name) ?? []).flat()),
@@ -96,7 +85,7 @@ function edgesOf(functions) {
 
 /** Longest-path layering that ignores the edges that close a cycle. @param {Box[]} boxes @param {Edge[]} edges */
 function assignColumns(boxes, edges) {
-  const outgoing = groupBy(edges, (edge) => edge.from);
+  const outgoing = Map.groupBy(edges, (edge) => edge.from);
   const targets = (/** @type {Box} */ box) => (outgoing.get(box) ?? []).map((edge) => edge.to);
   const sources = boxes.filter((box) => !edges.some((edge) => edge.to === box));
   const [seen, order] = [new Set(), /** @type {Box[]} */ ([])];
@@ -130,10 +119,10 @@ export function layOut(functions) {
   assignColumns(boxes, edges);
   const routes = edges.map(routeOf);
   const steps = routes.flatMap(({ points }) => points.slice(1).map((to, at) => ({ from: points[at], to })));
-  const incoming = groupBy(steps, (step) => step.to);
+  const incoming = Map.groupBy(steps, (step) => step.to);
   /** The row of the box's topmost neighbour on the left, if it has one. @param {Box} box */
   const wantedY = (box) => incoming.get(box)?.reduce((y, step) => Math.min(y, step.from.y), Infinity);
-  const columns = groupBy(new Set([...boxes, ...steps.map((step) => step.to)]), (box) => box.column);
+  const columns = Map.groupBy(new Set([...boxes, ...steps.map((step) => step.to)]), (box) => box.column);
   let [x, height] = [0, 0];
   for (const [column, members] of [...columns].sort(([a], [b]) => a - b)) {
     const width = column % 2 ? FUNCTION_WIDTH : TOPIC_WIDTH;

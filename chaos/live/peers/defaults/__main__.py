@@ -35,7 +35,7 @@ class Comparison:
         self.trials: list[Trial] = []
         self.began = time.monotonic()
 
-    def start_runner(self) -> "closing[Driver]":
+    def start_runner(self) -> closing[Driver]:
         # Some locales print decimal commas.
         return closing(Driver([*self.java, "-Duser.language=en", "-Duser.country=US", "ToolRunner"], self.args.patience))
 

@@ -77,6 +77,6 @@ def records_per_second(tool: str, output: str, expected: int) -> float:
         count, rate = (fields[0].split()[0], fields[1].split()[0]) if tool == "produce" else (fields[4], fields[9])
         if int(count) == expected:
             return float(rate)
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         pass
     raise Failure(f"the tool did not {tool} {expected} records: {output}")

@@ -56,7 +56,7 @@ def driver_file(server: re.Match[str], replicas: int) -> str:
 def is_complete(result: Path) -> bool:
     try:
         return bool(json.loads(result.read_text()))
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return False
 
 

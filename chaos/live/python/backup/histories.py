@@ -31,7 +31,7 @@ def check_restore(histories, source, target, *flags):
     for history in histories:
         try:
             history.compare(source, target)
-        except (AssertionError, pulsar.PulsarException):
+        except AssertionError, pulsar.PulsarException:
             failed.append(history.name)
             print(history.name, *history.steps, traceback.format_exc(), sep="\n  ")
     assert not failed, failed

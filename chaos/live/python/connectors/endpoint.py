@@ -31,7 +31,7 @@ def post(sources: Connectors, name: str, body: bytes, headers: dict[str, str]) -
         try:
             connection.request("POST", f"/webhooks/{sources.namespace}/{name}", body, headers)
             return connection.getresponse().status
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return None
 
 

@@ -18,7 +18,7 @@ SWITCHOVERS = 8
 PRODUCERS = 8
 
 
-def send_without_pause(url: str, receipts: "Synchronized[int]") -> None:
+def send_without_pause(url: str, receipts: Synchronized[int]) -> None:
     """Runs in a process of its own, because a deadlocked client cannot be closed."""
 
     def count(result: pulsar.Result, _message_id: object) -> None:

@@ -136,7 +136,7 @@ def run_checks(checks, nodes, *arguments):
         started = time.monotonic()
         try:
             check(*arguments)
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             traceback.print_exc()
             failed.append(check.__name__)
         print(f"{check.__name__}: {time.monotonic() - started:.1f} s", flush=True)

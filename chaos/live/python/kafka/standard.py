@@ -212,7 +212,7 @@ def bad_input(server, clients):
     with closing(Connection(port)) as connection:
         try:
             ssl.create_default_context().wrap_socket(connection.socket, server_hostname="localhost")
-        except (ssl.SSLError, ConnectionError):
+        except ssl.SSLError, ConnectionError:
             pass
         else:
             raise AssertionError("the plaintext port completed a TLS handshake")

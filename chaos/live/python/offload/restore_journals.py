@@ -83,7 +83,7 @@ def is_in_bucket(text, directory=""):
     def has_text(file):
         try:
             return text.encode() in file.read_bytes()
-        except (FileNotFoundError, IsADirectoryError):
+        except FileNotFoundError, IsADirectoryError:
             return False
 
     return any(has_text(file) for file in (store.root / directory).rglob("*"))

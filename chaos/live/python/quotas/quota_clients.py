@@ -42,7 +42,7 @@ class Tenant:
         retention = {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1}
         node.http("POST", f"/admin/v2/namespaces/{self.namespace}/retention", retention)
 
-    def role(self, name: str) -> "Role":
+    def role(self, name: str) -> Role:
         self.node.http("POST", f"/admin/v2/namespaces/{self.namespace}/permissions/{name}", ["produce", "consume"])
         return Role(self.node, self.namespace, self.keys.token(name))
 

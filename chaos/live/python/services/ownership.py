@@ -66,7 +66,7 @@ def unless_closed(connection, read):
     """The response, or `None` if the node has closed the connection instead."""
     try:
         return read()
-    except (AssertionError, ConnectionResetError):
+    except AssertionError, ConnectionResetError:
         assert connection.read_until_closed() == b""
         return None
 

@@ -94,7 +94,7 @@ def run_checks(checks, argument, stop):
         try:
             by_name[name](argument)
             print(f"ok {name} ({time.monotonic() - started:.1f} s)", flush=True)
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             traceback.print_exc()
             failed = True
     stop()

@@ -45,7 +45,7 @@ def is_number(value):
 def same(found, expected):
     """Allows only the differences in precision that docs/reference/sql-compatibility.md lists."""
     if isinstance(expected, list | tuple):
-        return isinstance(found, list | tuple) and len(found) == len(expected) and all(map(same, found, expected))
+        return isinstance(found, list | tuple) and len(found) == len(expected) and all(map(same, found, expected, strict=True))
     if not (is_number(found) and is_number(expected)):
         return type(found) is type(expected) and found == expected
     if isinstance(found, float) or isinstance(expected, float):

@@ -1,10 +1,11 @@
 """The queries of TPC-H and TPC-DS give PostgreSQL's rows in its order.
 
 The queries and the generators of their data belong to the Transaction Processing Performance Council. They are not in this
-repository: the package `duckdb` has them. This is no benchmark, and DuckDB's own results are not used.
+repository: DuckDB's extensions have them. This is no benchmark, and DuckDB's own results are not used.
 """
 
 from contextlib import ExitStack
+from importlib.resources import files
 
 import duckdb
 from fixture import FOLDER, run_checks
@@ -26,6 +27,8 @@ def generate(oracle: Oracle, benchmark: str, statements: str) -> dict[str, str]:
     """Loads into PostgreSQL the tables that DuckDB's statements make, and returns the benchmark's queries by name."""
     file = FOLDER / "rows.csv"
     with duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1}) as source:
+        extension = files(f"duckdb_extension_{benchmark}") / "extensions" / f"v{duckdb.__version__}"
+        source.load_extension(str(extension / f"{benchmark}.duckdb_extension"))
         source.execute(statements)
         for (table,) in source.execute("show tables").fetchall():
             columns = ", ".join(f"{name} {kind}" for name, kind, *_ in source.execute(f"describe {table}").fetchall())
