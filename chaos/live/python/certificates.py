@@ -27,7 +27,7 @@ class Authority:
         os.makedirs(self.folder)
         self.certificate, self.key = self.path("ca.pem"), self.path("ca-key.pem")
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "90", "-subj",
-                f"/CN={name}", "-keyout", self.key, "-out", self.certificate)
+                f"/CN={name}", "-addext", "keyUsage=critical,keyCertSign,cRLSign", "-keyout", self.key, "-out", self.certificate)
 
     def path(self, name):
         return os.path.join(self.folder, name)

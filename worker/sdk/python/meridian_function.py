@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any, Literal, ParamSpec, TypeVar
+from typing import Any, Literal
 
 # componentize-py generates these from function.wit.
 from componentize_py_types import Err
@@ -16,8 +16,6 @@ from wit_world.imports import context as host
 from wit_world.imports import state, types
 
 MessageId = types.MessageId
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 
 class HostError(Exception):
@@ -132,7 +130,7 @@ def _payload(value: object) -> types.Payload:
     return types.Payload_Latin1(str(value.encode() if isinstance(value, str) else value, "latin-1"))
 
 
-def _call(function: Callable[_P, _T], *args: _P.args, **kwargs: _P.kwargs) -> _T:
+def _call[**P, T](function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
     try:
         return function(*args, **kwargs)
     except Err as error:

@@ -4,8 +4,6 @@ Usage: python_runtime.py OUT [CHECK…]"""
 
 import ast
 import json
-import os
-import select
 import socket
 import sys
 import zipfile
@@ -214,13 +212,19 @@ def limits(f: Functions, _: Worker) -> None:
     f.reports("disk", "disk limit of 1 MiB")
 
 
+def has_exited(pid: int) -> bool:
+    try:
+        return "Z (zombie)" in Path(f"/proc/{pid}/status").read_text()
+    except FileNotFoundError, ProcessLookupError:
+        return True
+
+
 def background_thread(f: Functions, worker: Worker) -> None:
     """It is throttled between invocations, and its paused process exits with the worker."""
     pid = Evaluator(f, "busy", resources={"cpu": 0.05})("threading.Timer(0.1, spin).start() or os.getpid()")
     eventually(lambda: "T (stopped)" in Path(f"/proc/{pid}/status").read_text())
-    process = os.pidfd_open(pid)
     worker.kill()
-    assert select.select([process], [], [], 30)[0], "the function outlived its worker"
+    eventually(lambda: has_exited(pid))
 
 
 def without_path(f: Functions, worker: Worker) -> None:

@@ -41,7 +41,7 @@ fn compiler(language: Language) -> Compiler {
             arguments: "--quiet -d sdk/function.wit -w function componentize -p . -p sdk meridian_entry -o target/function.wasm",
             environment: &[],
             output: "target/function.wasm",
-            install: "run `pip install componentize-py==0.26.0`",
+            install: "run `pip install componentize-py==0.25.1`",
         },
         Language::Javascript => Compiler {
             binary: "componentize-js",

@@ -21,7 +21,7 @@ class Failover extends Case {
     /** Which partitions a consumer was told to be at work on. */
     private static final class Duty implements ConsumerEventListener {
         private static final long serialVersionUID = 1;
-        private final Set<Integer> partitions = ConcurrentHashMap.newKeySet();
+        private final transient Set<Integer> partitions = ConcurrentHashMap.newKeySet();
 
         @Override
         public void becameActive(Consumer<?> consumer, int partition) {
