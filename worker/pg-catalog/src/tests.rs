@@ -38,6 +38,8 @@ fn run(text: &str) -> (String, usize) {
 fn columns_are_fetched_only_for_the_tables_that_a_query_selects() {
     for text in [
         "select column_name from information_schema.columns where table_name like 't7'",
+        "select column_name from information_schema.columns where table_name operator(pg_catalog.~~) 't7'",
+        "select column_name from information_schema.columns where table_name ~~* 'T7' and table_name !~~ 'T%'",
         "select attname from pg_attribute where attrelid = 'shop.t7'::regclass",
         "select attname from pg_type t, pg_attribute, pg_class c where t.oid = atttypid and c.oid = attrelid and relname ~ 't7$'",
         "select attname from pg_class c left join pg_attribute on c.oid = attrelid and attnum > 0 where relname in ('t7')",

@@ -1,6 +1,6 @@
 //! Binds names, literals, casts, conditionals and subqueries.
 
-use super::operators::{negate, quantify};
+use super::operators::{negate, quantify, symbol};
 use super::{Binder, Expr, Reads, Shape, reads_of};
 use crate::catalog::identifiers::{folded, split};
 use crate::types::{Class, Type};
@@ -192,6 +192,12 @@ impl Binder {
     }
 
     fn operation(&mut self, left: &Ast, operator: &BinaryOperator, right: &Ast) -> Result<Expr> {
+        // These are LIKE and ILIKE, as pgJDBC writes them.
+        let symbol = symbol(operator);
+        if matches!(symbol.as_str(), "~~" | "~~*" | "!~~" | "!~~*") {
+            let is_match = self.like(left, right, Some('\\'), symbol.ends_with('*'))?;
+            return Ok(if symbol.starts_with('!') { negate(is_match) } else { is_match });
+        }
         let left = self.expr(left)?;
         let right = self.expr(right)?;
         self.binary(left, operator, right)

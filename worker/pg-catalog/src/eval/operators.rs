@@ -13,7 +13,7 @@ use std::rc::Rc;
 type Test = fn(&Context<'_>, &Value, &Value) -> Result<bool>;
 
 /// Also for `OPERATOR(pg_catalog.~)`.
-fn symbol(operator: &BinaryOperator) -> String {
+pub(super) fn symbol(operator: &BinaryOperator) -> String {
     match operator {
         BinaryOperator::PGCustomBinaryOperator(parts) => parts.last().cloned().unwrap_or_default(),
         other => other.to_string(),
