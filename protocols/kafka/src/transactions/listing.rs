@@ -1,7 +1,7 @@
 //! DescribeTransactions and ListTransactions.
 
 use super::call;
-use crate::errors::of_txn_coordinator;
+use crate::errors::{Error, Origin, of_txn_coordinator};
 use crate::scope::{self, Scope};
 use crate::task::Task;
 use api::event::ErrorCode;
@@ -77,7 +77,9 @@ fn local_ids(scope: &Scope, coordinator: u64, topic: String) -> Task<Option<Vec<
     });
     scope::lookup(topic).then(|found| match found {
         Ok(found) if found.is_local => listed,
-        found => Task::Done(found.is_ok().then(Vec::new)),
+        // A role without permissions in the namespace may not look its transaction log up, and sees none of its ids.
+        Ok(_) | Err(Error { origin: Origin::Broker(ErrorCode::Unauthorized), .. }) => Task::Done(Some(Vec::new())),
+        Err(_) => Task::Done(None),
     })
 }
 
