@@ -36,15 +36,6 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     /// None is an ordinary dependency; else `dev` or `build`.
     pub(crate) kind: Option<String>,
-    /// None for packages of this workspace.
-    pub(crate) source: Option<String>,
-    /// The version requirement.
-    #[serde(default)]
-    pub(crate) req: String,
-    #[serde(default)]
-    pub(crate) features: Vec<String>,
-    #[serde(default)]
-    pub(crate) uses_default_features: bool,
 }
 
 /// Which packages to ask for.
