@@ -7,21 +7,22 @@
   <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
+    <!-- chaos/live/routes has recorded the admin calls of this version. A later one needs a new recording from Pulsar. -->
     <!-- `pulsar-client` is the same with other libraries bundled; not every registry has it in this version. -->
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-client-original</artifactId>
-      <version>5.0.2</version>
+      <version>5.0.1</version>
     </dependency>
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-client-admin-original</artifactId>
-      <version>5.0.2</version>
+      <version>5.0.1</version>
     </dependency>
     <dependency>
       <groupId>org.apache.pulsar</groupId>
       <artifactId>pulsar-client-v5</artifactId>
-      <version>5.0.2</version>
+      <version>5.0.1</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

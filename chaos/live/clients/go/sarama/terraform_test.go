@@ -3,6 +3,7 @@
 package terraform
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"reflect"
@@ -196,6 +197,6 @@ func TestTopics(t *testing.T) {
 
 		deleted := must(broker.DeleteTopics(&sarama.DeleteTopicsRequest{Version: 3, Topics: []string{topic}, Timeout: time.Minute}))
 		equal(t, deleted.TopicErrorCodes[topic], sarama.ErrNoError)
-		equal[error](t, client.RefreshMetadata(topic), sarama.ErrUnknownTopicOrPartition)
+		equal(t, errors.Is(client.RefreshMetadata(topic), sarama.ErrUnknownTopicOrPartition), true)
 	}
 }
