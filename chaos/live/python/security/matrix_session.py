@@ -79,6 +79,22 @@ class MatrixServer(SecureServer):
         until("the worker runs", lambda: self.ask("POST", "/admin/v2/sql", {"query": "select 1"})[0] == 200, 60)
 
 
+def once_checked(connect):
+    """Earlier probes with a wrong password can use up the server's budget for checking passwords."""
+    connections = []
+
+    def is_checked():
+        try:
+            connections.append(connect())
+        except (AMQPError, psycopg.OperationalError) as error:
+            if "too many passwords" not in repr(error):
+                raise
+        return connections
+
+    until("the server checks the password", is_checked)
+    return connections[0]
+
+
 class Session(ExitStack):
     """`admin` is a super user's session, which creates the objects that a probe destroys."""
 
@@ -156,7 +172,8 @@ class Session(ExitStack):
     def amqp(self):
         try:
             options = self.tls and SSLOptions(self.tls, "localhost")
-            channel = amqp_channel(self.port("amqp"), self.namespace, ("guest", self.password or "guest"), ssl_options=options)
+            login = ("guest", self.password or "guest")
+            channel = once_checked(lambda: amqp_channel(self.port("amqp"), self.namespace, login, ssl_options=options))
             try:
                 yield channel
             finally:
@@ -183,20 +200,8 @@ class Session(ExitStack):
     def sql(self, text):
         login = {"user": "app", "password": self.token or "none", "dbname": self.namespace, "gssencmode": "disable"}
         login |= {"sslmode": "verify-full", "sslrootcert": self.server.ca} if self.tls else {"sslmode": "disable"}
-        connections = []
-
-        def is_checked():
-            """Earlier probes with a wrong password can use up the server's budget for checking passwords."""
-            try:
-                connections.append(psycopg.connect(host=self.server.host, port=self.port("sql"), **login))
-            except psycopg.OperationalError as error:
-                if "too many passwords" not in str(error):
-                    raise
-            return connections
-
         try:
-            until("the server checks the password", is_checked)
-            with connections[0] as connection:
+            with once_checked(lambda: psycopg.connect(host=self.server.host, port=self.port("sql"), **login)) as connection:
                 return connection.execute(text).fetchall()
         except psycopg.Error as error:
             raise (Denied if error.sqlstate == "42501" or "password is wrong" in str(error) else Refused)(error) from error
