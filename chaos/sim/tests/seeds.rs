@@ -358,8 +358,8 @@ fn exact_copies_rejoin_after_failovers() {
 
 #[test]
 fn a_region_on_empty_disks_and_a_topic_that_has_just_opened_give_no_wrong_answer() {
-    // A missing namespace over HTTP, twice; a compaction before the standbys have confirmed the log.
-    for seed in [306, 593, 732] {
+    // A missing namespace over HTTP, twice; a compaction before the standbys have confirmed the log; a missing topic.
+    for seed in [306, 593, 732, 929] {
         assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
     }
 }

@@ -18,10 +18,17 @@ pub fn mark(namespace: &NamespaceName) -> Write {
 impl BrokerContext {
     /// Whether this region had the tenant before it lost its disks. One that was restored from its bucket does not rejoin its peers.
     pub fn has_lost_tenant(&self, tenant: &TenantName) -> bool {
-        let is_from_bucket = |namespace: &NamespaceName| {
-            self.directory.namespace_record(namespace).is_some_and(|record| !record.former_peers.is_empty())
-        };
-        self.emptied.iter().any(|namespace| namespace.tenant() == tenant && !is_from_bucket(namespace))
+        self.emptied.iter().any(|namespace| namespace.tenant() == tenant && !self.is_from_bucket(namespace))
+    }
+
+    fn is_from_bucket(&self, namespace: &NamespaceName) -> bool {
+        self.directory.namespace_record(namespace).is_some_and(|record| !record.former_peers.is_empty())
+    }
+
+    /// The reason why a topic that is missing here may exist nevertheless, if this region has lost the namespace that it served.
+    pub fn lost_topics_reason(&self, namespace: &NamespaceName) -> Option<String> {
+        let is_lost = self.consumer_routing(namespace) == Routing::Emptied && !self.is_from_bucket(namespace);
+        is_lost.then(|| Routing::Emptied.reason(namespace, true))
     }
 
     /// Whether a record that is newer than the stored one shows that this region is the primary, and has lost its own writes.

@@ -185,6 +185,9 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
             return reply::reply(router.out, id, AdminReply::Done);
         }
         (_, false) => {
+            if let Some(reason) = router.core.lost_topics_reason(topic.namespace()) {
+                return reply::fail(router.out, id, FailureKind::Unavailable, reason);
+            }
             let reason = format!("Topic {topic} not found");
             return reply::fail(router.out, id, FailureKind::NotFound, reason);
         }
