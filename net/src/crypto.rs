@@ -9,7 +9,7 @@ pub fn provider() -> CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
-/// A key for a certificate. `rcgen` would choose P-384, whose handshakes take several times the CPU time.
+/// A P-256 key for a certificate, as earlier versions generate. The default of `rcgen` is P-384.
 pub(crate) fn generate_key() -> Result<KeyPair, rcgen::Error> {
     KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
 }

@@ -25,7 +25,8 @@ impl BrokerContext {
         self.directory.namespace_record(namespace).is_some_and(|record| !record.former_peers.is_empty())
     }
 
-    /// The reason why a topic that is missing here may exist nevertheless, if this region has lost the namespace that it served.
+    /// The error text for a missing topic, if this region was the namespace's primary and has lost its data. Another region may
+    /// still have the topic, so the response must not be "not found".
     pub fn lost_topics_reason(&self, namespace: &NamespaceName) -> Option<String> {
         let is_lost = self.consumer_routing(namespace) == Routing::Emptied && !self.is_from_bucket(namespace);
         is_lost.then(|| Routing::Emptied.reason(namespace, true))

@@ -77,7 +77,7 @@ fn local_ids(scope: &Scope, coordinator: u64, topic: String) -> Task<Option<Vec<
     });
     scope::lookup(topic).then(|found| match found {
         Ok(found) if found.is_local => listed,
-        // A role without permissions in the namespace may not look its transaction log up, and sees none of its ids.
+        // Another node runs the coordinator, or the role has no permission in the namespace. Either way, list nothing.
         Ok(_) | Err(Error { origin: Origin::Broker(ErrorCode::Unauthorized), .. }) => Task::Done(Some(Vec::new())),
         Err(_) => Task::Done(None),
     })
