@@ -8,12 +8,14 @@
 //! **Tests**  `region/broker/src/topic_tests/dispatch/delayed.rs`.
 
 mod admin;
+mod confirmations;
 mod regions;
 mod scan;
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::delayed::admin::AdminRequests;
+use crate::delayed::confirmations::awaited_regions;
 use crate::delayed::regions::EditExchange;
 use crate::delayed::scan::Scanner;
 use crate::log::TopicLog;
@@ -22,6 +24,7 @@ use crate::memory::Meter;
 use api::delayed::DelayedOp;
 use api::io::AdminId;
 use base::{Mono, RegionName};
+use context::BrokerContext;
 use managed::SetName;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -128,10 +131,30 @@ impl Delayed {
         if active.resume_at.is_some() {
             return active.resume_at;
         }
-        [active.store.next_deadline(), active.scanner.next_deadline(), active.regions.next_deadline(), active.reload_at]
-            .into_iter()
-            .flatten()
-            .min()
+        let deadlines = [
+            active.store.next_deadline(),
+            active.scanner.next_deadline(),
+            active.regions.next_deadline(),
+            active.admin.saved.next_deadline(),
+            active.reload_at,
+        ];
+        deadlines.into_iter().flatten().min()
+    }
+
+    /// Whether a region lacks a cancellation or reschedule that was made here until this time.
+    pub(crate) fn lacks_edits(&self, region: &RegionName, until: Mono) -> bool {
+        self.0.as_ref().is_some_and(|active| !active.regions.has_confirmed(region, until))
+    }
+
+    /// The same for a standby that must have all confirmed changes. It may have missed some while it was barred.
+    pub(crate) fn awaits_standby(
+        &self,
+        region: &RegionName,
+        until: Mono,
+        path: &DataPath,
+        core: &BrokerContext,
+    ) -> bool {
+        path.log.is_copy_primary() && self.lacks_edits(region, until) && awaited_regions(path, core).contains(&region)
     }
 
     pub(crate) fn on_deadline(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
@@ -203,6 +226,7 @@ impl Active {
             path.log.set_indexing_delays(false);
         }
         self.regions.settle(path, env);
+        self.admin.saved.settle(&self.regions, path, env);
         self.memory.set(path.log.delays().bytes() as usize);
         if std::mem::take(&mut self.regions.unmapped) > 0 {
             let problem =

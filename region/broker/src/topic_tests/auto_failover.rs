@@ -1,5 +1,6 @@
 //! Tests of automatic failover among whole brokers: regions, and a witness as the last one.
 
+mod delays;
 mod offset_gaps;
 mod rebuilds;
 mod resignations;

@@ -2,6 +2,7 @@
 
 mod absent_standby;
 mod conversion;
+pub(super) mod delays;
 mod levels;
 mod rejoin;
 mod restricted;

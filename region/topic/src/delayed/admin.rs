@@ -2,12 +2,13 @@
 //!
 //! **Invariants**
 //! - I1  a message is changed only while it is not due, so no Shared or Key_Shared consumer has it.
-//! - I2  a change succeeds only once the index is saved with it.
+//! - I2  a change succeeds only once the index is saved with it. `confirmations` then decides when to respond.
 //! - I3  a listing covers every message that was committed when it was requested.
 
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::data_path::DataPath;
+use crate::delayed::confirmations::Confirmations;
 use crate::delayed::scan::scan_end;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
@@ -18,6 +19,7 @@ use api::io::AdminId;
 use api::request::AckedId;
 use api::stats::iso_time;
 use base::Position;
+use context::primary::Routing;
 use entry::EntryView;
 use managed::{Entry, Read, ReadId};
 use std::collections::BTreeMap;
@@ -50,11 +52,12 @@ pub(super) struct AdminRequests {
     reading: BTreeMap<ReadId, Edit>,
     /// With the index's count of changes that includes them.
     saving: Vec<(u64, Edit)>,
+    pub(super) saved: Confirmations,
 }
 
 impl AdminRequests {
     pub(super) fn accept(&mut self, id: AdminId, op: DelayedOp, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        if self.waiting.len() + self.reading.len() + self.saving.len() >= REQUESTS_MAX {
+        if self.waiting.len() + self.reading.len() + self.saving.len() + self.saved.len() >= REQUESTS_MAX {
             let text =
                 format!("topic {} has {REQUESTS_MAX} requests for delayed messages in progress; retry", log.name());
             return fail(env.out, id, FailureKind::TooMany, text);
@@ -190,7 +193,7 @@ impl AdminRequests {
                 continue;
             }
             cancelled.extend(edit.due_ms.is_none().then_some(edit.position));
-            reply(env.out, edit.id, AdminReply::Done);
+            self.saved.push(edit.id, env.now.mono);
         }
         acknowledge(&cancelled, path, env);
     }
@@ -218,6 +221,7 @@ impl AdminRequests {
     }
 
     pub(super) fn fail_all(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        self.saved.fail_all(reason, env);
         let Self { waiting, listing, reading, saving, .. } = std::mem::take(self);
         let edits = reading.into_values().chain(saving.into_iter().map(|(_, edit)| edit)).map(|edit| edit.id);
         for id in waiting.into_iter().map(|(id, ..)| id).chain(listing.into_values()).chain(edits) {
@@ -247,6 +251,12 @@ fn check_request(edit: Edit, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), F
     }
     if !log.settings().policies.delayed_delivery.active {
         return Err((FailureKind::Precondition, "the policy delayedDelivery is not active".to_owned()));
+    }
+    // A switchover waits until its target has all changes, so it must get no further ones.
+    let namespace = log.name().namespace();
+    let routing = env.core.producer_routing(namespace);
+    if log.is_copy_primary() && matches!(routing, Routing::Switchover(..)) {
+        return Err((FailureKind::Unavailable, routing.reason(namespace, true)));
     }
     let delay_ms = edit.due_ms.map_or(0, |due_ms| due_ms.saturating_sub(env.now.wall_ms));
     let checked = log.settings().check_delay(i64::try_from(delay_ms).unwrap_or(i64::MAX));

@@ -42,6 +42,11 @@ impl EditExchange {
         self.senders.values().filter_map(EditSender::next_deadline).min()
     }
 
+    /// Whether a region has all edits that were made here until this time.
+    pub(super) fn has_confirmed(&self, region: &RegionName, until: Mono) -> bool {
+        self.senders.get(region).is_none_or(|sender| sender.has_confirmed(until))
+    }
+
     /// Sends the edits that are due.
     pub(super) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let log = &mut path.log;

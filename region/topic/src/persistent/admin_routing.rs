@@ -95,6 +95,9 @@ impl Topic {
             let is_running = log.may_change(env.core) && (is_hosting || log.txns().open().len() > 0);
             status.producers += u64::from(is_running);
             status.untold += u64::from(self.coordinator.is_writing() || self.groups.is_writing());
+
+            let target = env.core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
+            status.untold += u64::from(target.is_some_and(|region| self.delayed.lacks_edits(region, env.now.mono)));
         }
         reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }

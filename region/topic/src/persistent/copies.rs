@@ -3,7 +3,8 @@
 use crate::data_path::DataPath;
 use crate::mirror::outstanding_in_copy;
 use crate::{Topic, TopicEnv};
-use base::{Entry, Position, RegionName};
+use base::{Entry, Mono, Position, RegionName};
+use context::BrokerContext;
 use link::copy::channel::{Chunk, Confirmation};
 use link::{LinkReceiver, LinkSender};
 use managed::TrimHolder;
@@ -55,6 +56,11 @@ impl Topic {
         if log.is_copy_primary() && log.is_ready() {
             replication.copies.0.or_default().standbys.settle(log, &replication.links, env);
         }
+    }
+
+    /// Whether a standby must not become eligible yet, because it lacks changes of delayed messages from before this time.
+    pub fn awaits_delay_edits(&self, region: &RegionName, until: Mono, core: &BrokerContext) -> bool {
+        self.delayed.awaits_standby(region, until, &self.path, core)
     }
 
     pub(super) fn handle_progress_confirmation(

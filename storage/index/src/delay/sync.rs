@@ -115,14 +115,26 @@ pub struct EditSender {
     /// Their entries are missing in the region; `None` if there were too many to remember.
     deferred: Option<BTreeSet<Position>>,
     undefer: RetryTimer,
+    /// When the page in flight was taken, if no edit was left for a later page.
+    last_page_at: Option<Mono>,
+    /// The region has all edits that were made before this time.
+    confirmed_before: Option<Mono>,
 }
 
 impl Default for EditSender {
     fn default() -> Self {
-        let (queued, in_flight, resend, undefer) = Default::default();
-        let pass = Some(Position::EARLIEST);
-        let deferred = Some(BTreeSet::new());
-        Self { link: None, pass, queued, in_flight, request: 0, resend, deferred, undefer }
+        Self {
+            link: None,
+            pass: Some(Position::EARLIEST),
+            queued: BTreeSet::new(),
+            in_flight: Vec::new(),
+            request: 0,
+            resend: RetryTimer::default(),
+            deferred: Some(BTreeSet::new()),
+            undefer: RetryTimer::default(),
+            last_page_at: None,
+            confirmed_before: None,
+        }
     }
 }
 
@@ -144,6 +156,15 @@ impl EditSender {
         let deferred = deferred.filter(|_| self.undefer.attempts < IGNORED_MAX);
         let first = in_flight.chain(deferred).chain(self.pass).chain(self.queued.first().copied()).min();
         first.filter(|_| self.resend.attempts < IGNORED_MAX)
+    }
+
+    /// Whether the region has all edits that were made until this time. Later ones may still be on their way.
+    pub fn has_confirmed(&self, until: Mono) -> bool {
+        self.confirmed_before > Some(until) || self.first_unconfirmed().is_none()
+    }
+
+    fn has_deferred(&self) -> bool {
+        self.deferred.as_ref().is_none_or(|deferred| !deferred.is_empty())
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
@@ -176,6 +197,8 @@ impl EditSender {
             let page = self.take_page(index);
             self.in_flight = page.into_iter().filter_map(|local| Some((local, origin_of(local)?))).collect();
             self.request += u64::from(!self.in_flight.is_empty());
+            let is_last_page = self.pass.is_none() && self.queued.is_empty() && !self.has_deferred();
+            self.last_page_at = is_last_page.then_some(now);
         }
         if self.in_flight.is_empty() {
             self.resend.until = (self.pass.is_some() || !self.queued.is_empty()).then_some(now);
@@ -205,6 +228,9 @@ impl EditSender {
         self.deferred.iter_mut().zip([again]).for_each(|(deferred, again)| deferred.extend(again)); // I2
         self.deferred.take_if(|deferred| deferred.len() > QUEUED_MAX);
         self.resend = RetryTimer::default();
+        if missing.is_empty() {
+            self.confirmed_before = self.confirmed_before.max(self.last_page_at);
+        }
         match self.undefer.until {
             None if missing.is_empty() => self.undefer.attempts = 0,
             None => self.undefer.start(now),
@@ -251,6 +277,29 @@ mod tests {
         sender.handle_confirmed(request, &[], now);
         assert_eq!((sender.next_deadline(), sender.first_unconfirmed()), (None, None));
         assert_eq!(page(&mut sender, 2, &index, now).unwrap().1.len(), PAGE_EDITS, "a new link gets everything");
+    }
+
+    #[test]
+    fn an_edit_counts_as_confirmed_while_later_ones_are_in_flight_but_not_while_its_entry_is_missing() {
+        let mut index = DelayIndex::default();
+        let mut sender = EditSender::default();
+        let mut cancel = |entry: i64, sender: &mut EditSender| {
+            index.cancel(at(entry));
+            sender.queue(at(entry));
+            page(sender, 1, &index, Mono(10 * entry.cast_unsigned())).unwrap().0
+        };
+        let request = cancel(1, &mut sender);
+        assert!(!sender.has_confirmed(Mono(9)));
+        sender.handle_confirmed(request, &[], Mono(11));
+
+        let request = cancel(2, &mut sender);
+        assert!(sender.has_confirmed(Mono(9)));
+        assert!(!sender.has_confirmed(Mono(19)));
+        sender.handle_confirmed(request, &[at(2)], Mono(21));
+
+        let request = cancel(3, &mut sender);
+        sender.handle_confirmed(request, &[], Mono(31));
+        assert!(!sender.has_confirmed(Mono(19)));
     }
 
     #[test]

@@ -195,7 +195,8 @@ impl Scan {
 fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope, router: &TopicRouter<'_>) -> bool {
     let region = &scope.region;
     let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
-    if let Some(path) = topic.filter(|topic| topic.is_ready()).map(|topic| &topic.path) {
+    if let Some(topic) = topic.filter(|topic| topic.is_ready()) {
+        let path = &topic.path;
         // Otherwise a standby would stay barred for as long as one transaction follows the other.
         let skips_open =
             scope.is_catch_up && router.core.is_barred(name.namespace(), region) && path.log.copy_role().is_none();
@@ -205,6 +206,9 @@ fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope
         });
         let progress_at = (scope.before == Stage::RedoCursor && !name.is_txn_log()).then_some(seen_at);
         if scope.is_catch_up && may_lack_data(region, router.core, path) {
+            return false;
+        }
+        if scope.is_catch_up && topic.awaits_delay_edits(region, seen_at, router.core) {
             return false;
         }
         let links = &path.replication.links;
