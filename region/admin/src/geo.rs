@@ -16,7 +16,7 @@ pub(crate) mod switchover;
 
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
-use crate::handler::record::{require_namespace, require_namespace_of};
+use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{existing, require_persistent, single};
 use crate::http::listeners::web_urls;
@@ -161,7 +161,7 @@ pub(crate) fn policies(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     let request: parity::DigestRequest = call.required("digest request")?;
     let regions: BTreeSet<&RegionName> = request.among.iter().collect();
     if request.block_entries == 0
@@ -181,7 +181,7 @@ pub(crate) fn digest(context: &Context<'_>, call: Call) -> Next {
 /// The acknowledgement state of replicated subscriptions.
 pub(crate) fn acked(context: &Context<'_>, call: Call) -> Next {
     let topic = single(context, &call)?;
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     let request: parity::AckCheckRequest = call.required("acknowledgement state request")?;
     Step::command(command(topic, TopicOp::Acked(Box::new(request))), |_, reply| match reply {
         AdminReply::Acked(response) => Ok(Step::Reply(json(&response))),

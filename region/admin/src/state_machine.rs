@@ -27,7 +27,7 @@ use crate::http::response::ApiError;
 use crate::http::warnings::WarningLog;
 use crate::metrics::console::Snapshot;
 use crate::router::audit;
-use crate::router::dispatch::{self, KeyFetch};
+use crate::router::dispatch::{self, FollowUp, KeyFetch};
 use crate::router::tenant_limiter::TenantLimiter;
 use crate::state_machine::peer_requests::PeerRequests;
 use crate::{HttpId, HttpRequest, HttpResponse, Method, Scheme};
@@ -84,6 +84,8 @@ pub struct AdminApi {
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Audit events for changes, emitted with the response.
     changes: BTreeMap<HttpId, Box<AuditEvent>>,
+    /// The responses that replace a 404, in a region that has lost the request's namespace.
+    if_not_found: BTreeMap<HttpId, ApiError>,
     /// The requests whose writes ask the tenant's account. Deletions and failovers also enlarge records, and are never refused.
     growing: BTreeSet<HttpId>,
     warnings: WarningLog,
@@ -111,6 +113,7 @@ impl AdminApi {
             history: Arc::default(),
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
+            if_not_found: BTreeMap::new(),
             growing: BTreeSet::new(),
             warnings: WarningLog::default(),
             listeners: RequestListeners::default(),
@@ -158,16 +161,19 @@ impl AdminApi {
         keys: KeyFetch,
         fx: &mut Effects<AdminEffect>,
     ) {
-        let mut audit = None;
+        let mut follow_up = FollowUp::default();
         let next = if self.tasks.len() >= TASKS_MAX {
             let reason = format!("{TASKS_MAX} admin requests are in progress: try again in a moment"); // I3
             Err(ApiError::new(503, reason))
         } else {
             let slot = dispatch::TenantSlot { limiter: &mut self.limiter, id };
             let warnings = self.warnings.begin(id, &request.path);
-            dispatch::dispatch(context, request, &self.options.metrics, keys, slot, warnings, &mut audit) // I2
+            dispatch::dispatch(context, request, &self.options.metrics, keys, slot, warnings, &mut follow_up) // I2
         };
-        match audit {
+        if let Some(error) = follow_up.if_not_found {
+            self.if_not_found.insert(id, error);
+        }
+        match follow_up.audit_event {
             Some(event) if event.kind == AuditKind::Change => {
                 self.changes.insert(id, event);
             }
@@ -361,6 +367,11 @@ impl AdminApi {
         }
         if let Some(to) = self.peer_views.remove(&id) {
             return fx.push(AdminEffect::PeerResponse { to, content: Bytes::copy_from_slice(response.body.whole()) });
+        }
+        if let Some(error) = self.if_not_found.remove(&id)
+            && response.status == 404
+        {
+            response = error.into();
         }
         self.targets.remove(&id);
         self.limiter.release(id);

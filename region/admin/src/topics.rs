@@ -32,7 +32,7 @@ use crate::handler::access::may_auto_create;
 use crate::handler::call::{Call, integer};
 use crate::handler::commands::{check_all, command, query_each};
 use crate::handler::record::{
-    Edit, decode, edit_record, edit_record_then, meta_error, put_json, require_namespace_of, transact,
+    Edit, decode, edit_record, edit_record_then, meta_error, put_json, require_namespace, transact,
 };
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{exists, is_partition, not_found};
@@ -253,7 +253,7 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
     if directory.has_topic(&topic) || is_partition(context, &topic) {
         return Ok(Step::Reply(json(&metadata(&nothing))));
     }
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     match auto_create::rule(context, &topic)
         .filter(|_| call.flag("checkAllowAutoCreation") && may_auto_create(context, &call))
     {

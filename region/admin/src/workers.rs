@@ -11,7 +11,7 @@ pub(crate) mod table_files;
 use crate::handler::access::{Access, Target, is_allowed, is_operator};
 use crate::handler::call::{Call, read};
 use crate::handler::commands::command;
-use crate::handler::record::{require_namespace, require_namespace_of};
+use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{existing, is_partition, require_persistent, when_visible};
 use crate::http::response::{ApiError, json, no_content};
@@ -107,7 +107,7 @@ pub(crate) fn relay_new_table(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn relay_table(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     require_persistent(&topic)?;
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     if is_partition(context, &topic) {
         return Err(ApiError::new(
             405,

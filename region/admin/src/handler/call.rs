@@ -1,7 +1,7 @@
 //! A routed request, with accessors for its path parameters, query and body.
 
 use crate::handler::body::{Reader, UnknownFields, parse_json, text_of};
-use crate::handler::record::{no_tenant, require_namespace, require_namespace_of};
+use crate::handler::record::{no_tenant, require_namespace};
 use crate::handler::step::Context;
 use crate::http::Scheme;
 use crate::http::response::ApiError;
@@ -93,7 +93,7 @@ impl Call {
     /// The topic in the path; 404 if its namespace does not exist.
     pub(crate) fn topic_in_known_namespace(&self, context: &Context<'_>) -> Result<TopicName, ApiError> {
         let topic = self.topic()?;
-        require_namespace_of(context, &topic).map(|()| topic)
+        require_namespace(context, topic.namespace()).map(|()| topic)
     }
 
     /// The namespace in the path; 404 if it does not exist.

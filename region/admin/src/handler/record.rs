@@ -240,15 +240,6 @@ pub(crate) fn require_namespace(context: &Context<'_>, namespace: &NamespaceName
     policies(context, namespace).map(drop)
 }
 
-/// The same for a request about a topic. On empty disks a 404 would tell the client that its message or key does not exist.
-pub(crate) fn require_namespace_of(context: &Context<'_>, topic: &base::TopicName) -> Result<(), ApiError> {
-    let namespace = topic.namespace();
-    require_namespace(context, namespace).map_err(|missing| match context.core.emptied.contains(namespace) {
-        true => ApiError::new(503, ::context::primary::Routing::Emptied.reason(namespace, true)),
-        false => missing,
-    })
-}
-
 pub(crate) fn no_tenant() -> ApiError {
     ApiError::new(404, "Tenant does not exist")
 }

@@ -40,13 +40,7 @@ pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicN
 /// The topic in the path; 404 if it does not exist.
 pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = call.topic_in_known_namespace(context)?;
-    if exists(context, &topic) {
-        return Ok(topic);
-    }
-    match context.core.lost_topics_reason(topic.namespace()) {
-        Some(reason) => Err(ApiError::new(503, reason)),
-        None => Err(not_found(&topic)),
-    }
+    if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
 }
 
 /// The topic in the path, or its partitions, without those that were never used; 404 if it does not exist.

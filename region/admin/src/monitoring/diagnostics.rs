@@ -5,7 +5,7 @@
 use crate::handler::call::Call;
 use crate::handler::commands;
 use crate::handler::commands::{command, unexpected};
-use crate::handler::record::{meta_error, policies, require_namespace_of};
+use crate::handler::record::{meta_error, policies, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, single};
 use crate::http::HttpBody;
@@ -35,7 +35,7 @@ pub(crate) fn offload_store(_context: &Context<'_>, _call: Call) -> Next {
 fn persistent_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
     let topic = single(context, call)?;
     require_persistent(&topic)?;
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     Ok(topic)
 }
 

@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::record;
-use crate::handler::record::{Edit, decode_or_default, edit_record, put_json, require_namespace_of};
+use crate::handler::record::{Edit, decode_or_default, edit_record, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{exists, when_visible};
 use crate::http::response::{ApiError, fields, json, no_content, unset};
@@ -80,7 +80,7 @@ fn find(call: &Call) -> Result<&'static TopicPolicy, ApiError> {
 
 /// Returns the topic if it exists; only existing topics have policies.
 fn existing(context: &Context<'_>, topic: TopicName) -> Result<TopicName, ApiError> {
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     if exists(context, &topic) { Ok(topic) } else { Err(ApiError::new(404, format!("Topic {topic} not found"))) }
 }
 

@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  only probes, webhooks and the API's description need no credentials, and metrics if so configured.
 //! - I2  authentication is decided before any other error is reported.
+//! - I3  a region that has lost a namespace's data reports none of its topics, groups or subjects as missing.
 
 use crate::handler::access::{Access, check, is_allowed};
 use crate::handler::call::{Call, Identity, query, segments};
@@ -40,8 +41,16 @@ pub(crate) struct TenantSlot<'a> {
     pub id: HttpId,
 }
 
-/// Authenticates, routes, authorizes and runs a request. `audit_event` receives the event to audit: a rejection is logged at
-/// once, a change when its response is known.
+/// What the caller of [`dispatch`] must do besides running the request.
+#[derive(Debug, Default)]
+pub(crate) struct FollowUp {
+    /// A rejection is logged at once, a change when its response is known.
+    pub audit_event: Option<Box<AuditEvent>>,
+    /// The response in place of a 404 (I3).
+    pub if_not_found: Option<ApiError>,
+}
+
+/// Authenticates, routes, authorizes and runs a request.
 pub(crate) fn dispatch(
     context: &Context<'_>,
     mut request: HttpRequest,
@@ -49,8 +58,9 @@ pub(crate) fn dispatch(
     keys: KeyFetch,
     slot: TenantSlot<'_>,
     warnings: Warnings,
-    audit_event: &mut Option<Box<AuditEvent>>,
+    follow_up: &mut FollowUp,
 ) -> Next {
+    let audit_event = &mut follow_up.audit_event;
     key_path::adopt_token(&mut request);
     let (path, found) = route_of(&request);
     let (open, line) = match &found {
@@ -117,7 +127,18 @@ pub(crate) fn dispatch(
         return prometheus::restricted(metrics, &call);
     }
     non_persistent::check(route.method, &call)?;
+    follow_up.if_not_found = lost_data_error(context, &call);
     (route.handler)(context, call)
+}
+
+/// A 404 would tell the client that its topic, message or key does not exist, although another region may have it (I3).
+fn lost_data_error(context: &Context<'_>, call: &Call) -> Option<ApiError> {
+    let names_data = ["topic", "group", "subject"].iter().any(|name| call.params.contains_key(name));
+    if context.core.emptied.is_empty() || !names_data {
+        return None;
+    }
+    let reason = context.core.lost_topics_reason(&call.namespace().ok()?)?;
+    Some(ApiError::new(503, reason))
 }
 
 /// A wrong `Authorization` header is rejected, so that a scraper with an expired token fails visibly.

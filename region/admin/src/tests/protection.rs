@@ -244,6 +244,29 @@ fn an_emptied_region_becomes_the_primary_only_after_a_super_user_has_started_it_
 }
 
 #[test]
+fn no_route_of_an_emptied_primary_reports_a_topic_group_or_subject_as_missing() {
+    let names_data = |pattern: &str| {
+        pattern.contains(":namespace") && [":topic", ":group", ":subject"].iter().any(|name| pattern.contains(name))
+    };
+    for has_namespace in [true, false] {
+        let mut replaced = 0;
+        for route in crate::router::routes::all().filter(|route| names_data(route.pattern)) {
+            let mut fixture = with_west(Fixture::seeded());
+            protect(&mut fixture, "east");
+            mark_emptied(&mut fixture);
+            if !has_namespace {
+                fixture.delete(tenancy::keys::namespace_key(&base::NamespaceName::new("acme", "orders").unwrap()));
+            }
+            let path = format!("{}/", super::matrix::path_of(route)).replace("/t/", "/lost/");
+            let status = fixture.call(route.method, &path, "").map(|response| response.status);
+            assert_ne!(status, Some(404), "dispatch I3: {:?} {path}", route.method);
+            replaced += usize::from(status == Some(503));
+        }
+        assert!(replaced > 50, "{replaced}");
+    }
+}
+
+#[test]
 fn an_emptied_region_does_not_start_fresh_while_a_connected_region_has_the_data() {
     let mut fixture = fixture();
     protect(&mut fixture, "west");

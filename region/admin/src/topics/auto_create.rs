@@ -2,9 +2,7 @@
 
 use crate::HttpResponse;
 use crate::handler::commands::{check_all, command};
-use crate::handler::record::{
-    Edit, decode, edit_record_then, get_record, no_namespace, put_json, require_namespace_of,
-};
+use crate::handler::record::{Edit, decode, edit_record_then, get_record, no_namespace, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::exists;
 use crate::http::response::{ApiError, json};
@@ -45,7 +43,7 @@ pub(crate) fn create(
     is_permitted: bool,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
-    require_namespace_of(context, &topic)?;
+    require_namespace(context, topic.namespace())?;
     catch_up(context, topic.clone(), move |context| match rule(context, &topic).filter(|_| is_permitted) {
         _ if exists(context, &topic) => then(context),
         Some(Kind::Partitioned(count)) => create_partitioned(topic.clone(), count, move |_, _| {
