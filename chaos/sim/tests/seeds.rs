@@ -381,6 +381,14 @@ fn compactions_outlast_moves_and_a_slow_standby_stays_eligible() {
 }
 
 #[test]
+fn a_confirmed_cancellation_survives_its_region_and_a_redirected_publish_counts_in_its_own() {
+    // The primary is lost just after a cancellation; twice, a switchover redirects the MQTT workload's Pulsar producer.
+    for seed in [1096, 1211, 1293] {
+        assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
+    }
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

@@ -373,6 +373,8 @@ impl App {
             self.set_status(text);
             self.sleep(CHECK_INTERVAL).await;
         }
+        // A run that another workload keeps from ending must not report this wait as a cause.
+        self.shared().status = Some(String::new());
     }
 
     /// Waits until every ledger belongs to a topic.

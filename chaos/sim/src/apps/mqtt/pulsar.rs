@@ -24,10 +24,9 @@ fn topic() -> String {
 pub(super) async fn produce(site: Site) {
     let app = &site.app;
     let attempt = async || {
-        let region = site.region();
         let opened_step = app.step();
         let name = format!("{PRODUCER_PREFIX}-{opened_step}");
-        let mut connection = Connection::open(app, region, &topic()).await?;
+        let mut connection = Connection::open(app, site.region(), &topic()).await?;
         let topic = topic();
         let producer_name = Some(name.clone());
         let open =
@@ -36,13 +35,13 @@ pub(super) async fn produce(site: Site) {
         while !app.is_healed() {
             let numbers: Vec<usize> = (0..app.range(1, 3)).map(|_| new_message(&site)).collect();
             app.trace(format_args!("mqtt {name} sends {numbers:?}"));
-            // A switchover may have redirected the connection while it was opened.
-            let region = app.route(region);
+            let mut confirmation = None;
             for (metadata, payload) in entries(&site, &name, &numbers) {
-                send(&connection, &metadata, &payload).await?;
+                let region = send(&connection, &metadata, &payload).await?;
+                confirmation = Some(site.confirmation(region, opened_step));
             }
             for number in numbers {
-                site.history().messages[number].publish.confirmed = Some(site.confirmation(region, opened_step));
+                site.history().messages[number].publish.confirmed = confirmation;
             }
             app.pause(2 * SECOND).await;
         }
@@ -91,7 +90,8 @@ fn entries(site: &Site, producer: &str, numbers: &[usize]) -> Vec<(MessageMetada
     vec![(MessageMetadata { num_messages_in_batch: Some(numbers.len() as i32), ..metadata }, batch.finish())]
 }
 
-async fn send(connection: &Connection, metadata: &MessageMetadata, payload: &[u8]) -> Result<(), Failure> {
+/// Returns the region that has sent the receipt. A lookup may have redirected the connection away from the region that it asked.
+async fn send(connection: &Connection, metadata: &MessageMetadata, payload: &[u8]) -> Result<usize, Failure> {
     let command = CommandSend {
         producer_id: 1,
         sequence_id: metadata.sequence_id,
@@ -102,8 +102,9 @@ async fn send(connection: &Connection, metadata: &MessageMetadata, payload: &[u8
     let mut bytes = Vec::new();
     wire::frame::encode_send(&command, &build_body(metadata, payload), &mut bytes);
     connection.send_bytes(bytes);
-    match connection.response().await?.command {
-        Command::SendReceipt(_) => Ok(()),
+    let response = connection.response().await?;
+    match response.command {
+        Command::SendReceipt(_) => Ok(response.stamp.region),
         other => Err(unexpected(&other)),
     }
 }
