@@ -225,6 +225,7 @@ fn serve(
     announce(lines);
     notify::ready(&server.ready_line());
     signals.wait_for_stop();
+    server.wait_for_region(&signals);
     notify::stopping();
     server.stop();
     tracing::info!("stopped");

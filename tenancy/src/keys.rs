@@ -18,7 +18,7 @@
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
-//! /emptied/T/N
+//! /emptied/T/N                    /replaced-nodes/ID
 //! /users/T/NAME                   /default-quotas                  /private-metrics
 //! /acls/T/N/EFFECT/ROLE/RESOURCE/PATTERN/OPERATION/NAME[/EXCHANGE]
 //! /table-files/live/T/N/ID         /table-files/deleted/T/N/ID      /deleted-tenants/T
@@ -485,6 +485,11 @@ pub fn health_log_key(node: NodeId) -> String {
 /// The node id assigned to the disk with this cookie, which makes registration idempotent.
 pub fn cookie_key(cookie: u64) -> String {
     format!("{COOKIES}{cookie:016x}")
+}
+
+/// Exists for a node that the region has removed because another one replaced it.
+pub fn replaced_key(node: NodeId) -> String {
+    format!("/replaced-nodes/{node}")
 }
 
 /// A counter that a running node increments every few seconds, here and on its disk, to detect a stale disk copy.

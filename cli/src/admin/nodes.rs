@@ -3,8 +3,8 @@
 use client::admin::api::items;
 use serde_json::Value;
 
-const HEADERS: [&str; 10] =
-    ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version", "role"];
+const HEADERS: [&str; 11] =
+    ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version", "role", "note"];
 
 pub(super) fn table(status: &Value) -> Vec<String> {
     let mut lines = vec![HEADERS.map(str::to_owned)];
@@ -13,8 +13,32 @@ pub(super) fn table(status: &Value) -> Vec<String> {
         lines.extend(items(&node["shards"]).map(|shard| shard_line(node, shard)));
     }
     let has_roles = items(&status["nodes"]).any(|node| node["role"].as_str().is_some_and(|role| role != "all"));
-    let shown = HEADERS.len() - usize::from(!has_roles);
-    super::show::columns(&Vec::from_iter(lines.iter().map(|line| &line[..shown])))
+    let has_notes = items(&status["nodes"]).any(|node| note(node).is_some());
+    let is_shown = |header: &str| match header {
+        "role" => has_roles,
+        "note" => has_notes,
+        _ => true,
+    };
+    let shown_cells = |line: [String; HEADERS.len()]| {
+        let cells = HEADERS.into_iter().zip(line).filter(|(header, _)| is_shown(header));
+        cells.map(|(_, cell)| cell).collect::<Vec<_>>()
+    };
+    let lines: Vec<Vec<String>> = lines.into_iter().map(shown_cells).collect();
+    super::show::columns(&lines)
+}
+
+/// What the state does not show. `meridian doctor` gives the reasons.
+fn note(node: &Value) -> Option<String> {
+    if let Some(successor) = node["replacedBy"].as_u64() {
+        return Some(format!("replaced by {successor}"));
+    }
+    if node["up"] != true || node["draining"] == true {
+        return None;
+    }
+    if node["awaitsStop"] == true {
+        return Some("waiting to stop".to_owned());
+    }
+    node["notReady"].is_string().then(|| "not ready".to_owned())
 }
 
 fn line(node: &Value) -> [String; HEADERS.len()] {
@@ -43,6 +67,7 @@ fn line(node: &Value) -> [String; HEADERS.len()] {
         text("pulsarUrl"),
         text("version"),
         node["role"].as_str().unwrap_or("all").to_owned(),
+        note(node).unwrap_or_else(|| "-".to_owned()),
     ]
 }
 
@@ -71,5 +96,18 @@ mod tests {
         assert_eq!(lines[0], "node  zone  state  start  metadata  gateway  bundles  clients       version  role");
         assert_eq!(lines[1], "1     -     up     12     voter     -        3        pulsar://a:1  0.1.0    all");
         assert_eq!(lines[2], "10    -     down   12     voter     -        3        pulsar://a:1  -        broker");
+    }
+
+    #[test]
+    fn a_last_column_names_replaced_unready_and_waiting_nodes() {
+        let nodes = json!([
+            { "id": 1, "up": true },
+            { "id": 2, "up": true, "awaitsStop": true },
+            { "id": 3, "up": false, "notReady": "it is down", "replacedBy": 4 },
+            { "id": 4, "up": true, "notReady": "it is copying" },
+        ]);
+        let lines = table(&json!({ "nodes": nodes }));
+        let notes: Vec<&str> = lines.iter().filter_map(|line| line.rsplit("  ").next()).map(str::trim).collect();
+        assert_eq!(notes, ["note", "-", "waiting to stop", "replaced by 4", "not ready"]);
     }
 }

@@ -83,8 +83,13 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
             None if member.role == "broker" => {
                 found.push(Note.of("nodes", format!("{node} is a broker that is down: it is removed automatically")));
             }
+            None if let Some(successor) = member.replaced_by => found.push(
+                Warning
+                    .of("nodes", format!("{node} is replaced by node {successor}, which is copying its entries"))
+                    .remedy("it is removed once all are copied; if some cannot be, the metadata leader's log names them"),
+            ),
             None => found.push(Problem.of("nodes", format!("{node} is down")).remedy(format!(
-                "start it on its data directory; if that is lost: meridian admin cluster remove-node {}",
+                "start it on its data directory, or on an empty one if that is lost; to give it up: meridian admin cluster remove-node {}",
                 member.id
             ))),
             Some(Err(reason)) => found.push(
@@ -105,6 +110,7 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
                         .remedy("upgrade or remove the nodes that run an older version")
                 }));
                 found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining"))));
+                found.extend(readiness(&node, member));
             }
         }
     }
@@ -112,6 +118,20 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
         found.push(Level::Ok.of("nodes", format!("{} of {0} are up", facts.status.nodes.len())));
     }
     found
+}
+
+fn readiness(node: &str, member: &Member) -> Option<Finding> {
+    if member.draining {
+        return None;
+    }
+    if member.awaits_stop {
+        let cause = format!("{node} was asked to stop, and waits until the region can do without it");
+        let remedy = format!("`meridian admin cluster can-stop {}` shows the reason", member.id);
+        return Some(Warning.of("nodes", cause).remedy(remedy));
+    }
+    let reason = member.not_ready.as_ref()?;
+    let remedy = "load balancers send it no new clients meanwhile; stop no other node";
+    Some(Warning.of("nodes", format!("{node} is not ready, because {reason}")).remedy(remedy))
 }
 
 /// Counts the voters that respond, not those recorded as up: without a majority, a node's failure cannot be recorded.

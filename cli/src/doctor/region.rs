@@ -33,6 +33,11 @@ pub(crate) struct Member {
     /// `broker`, `storage` or `all`; empty from older versions.
     pub(super) role: String,
     pub(super) draining: bool,
+    pub(super) awaits_stop: bool,
+    /// Why `/readyz` fails.
+    pub(super) not_ready: Option<String>,
+    /// The node that has taken its address.
+    pub(super) replaced_by: Option<u64>,
     pub(super) disk_full: bool,
     /// `leader`, `voter`, `learner` or `none`.
     pub(super) metadata: String,

@@ -257,6 +257,9 @@ export interface Member {
   zone: string | null;
   up: boolean;
   draining: boolean;
+  awaitsStop?: boolean;
+  notReady?: string | null;
+  replacedBy?: number | null;
   role?: "all" | "broker" | "storage";
   metadata: string;
   bundles: number;

@@ -17,6 +17,15 @@ const used = (use, format) =>
 const shardsOf = ({ shards }) =>
   shards?.length ? ` on ${shards.filter((shard) => shard.bundles).length} of ${shards.length} shards` : "";
 
+/** @param {NodeRow} row */
+function stateOf(row) {
+  if (!row.up) return state("bad", row.replacedBy ? `Replaced by ${row.replacedBy}` : "Down");
+  if (row.draining) return state("warn", "Draining");
+  if (row.awaitsStop) return state("warn", "Waiting to stop");
+  if (row.notReady) return html`${state("warn", "Not ready")} <span class="dim extra">because ${row.notReady}</span>`;
+  return state("good", "Up");
+}
+
 /** @type {Column<NodeRow>[]} */
 const NODES = [
   {
@@ -24,10 +33,7 @@ const NODES = [
     cell: (row) =>
       html`<strong>${row.id}</strong> <span class="dim extra">${row.httpUrl.replace(/^\w+:\/\//, "")}</span> ${row.zone && html`<span class="tag">${row.zone}</span>`} ${row.role && row.role !== "all" && html`<span class="tag">${row.role}</span>`}`,
   },
-  {
-    title: "State",
-    cell: (row) => (!row.up ? state("bad", "Down") : row.draining ? state("warn", "Draining") : state("good", "Up")),
-  },
+  { title: "State", cell: stateOf },
   { title: "Raft role", kind: "extra", cell: (row) => (row.metadata === "none" ? "" : row.metadata) },
   { title: "Disk", cell: (row) => used(row.health?.disk, size) },
   { title: "Memory", kind: "extra", cell: (row) => used(row.health?.memory, size) },

@@ -10,3 +10,4 @@ pub(crate) mod placement;
 pub(crate) mod probes;
 pub(crate) mod revocations;
 pub(crate) mod settings;
+pub(crate) mod stopping;

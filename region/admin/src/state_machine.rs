@@ -16,6 +16,7 @@
 mod commands;
 pub(crate) mod effect;
 mod jobs;
+mod own_stop;
 pub(crate) mod peer_requests;
 mod sampling;
 mod task;
@@ -91,6 +92,7 @@ pub struct AdminApi {
     warnings: WarningLog,
     listeners: RequestListeners,
     jobs: jobs::Jobs,
+    own_stop: own_stop::OwnStop,
 }
 
 impl fmt::Debug for AdminApi {
@@ -118,6 +120,7 @@ impl AdminApi {
             warnings: WarningLog::default(),
             listeners: RequestListeners::default(),
             jobs: jobs::Jobs::default(),
+            own_stop: own_stop::OwnStop::default(),
         }
     }
 
@@ -364,6 +367,9 @@ impl AdminApi {
     fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
         if id == sampling::SAMPLER {
             return;
+        }
+        if id == own_stop::OWN_STOP {
+            return self.own_stop.handle_result(&response, fx);
         }
         if let Some(to) = self.peer_views.remove(&id) {
             return fx.push(AdminEffect::PeerResponse { to, content: Bytes::copy_from_slice(response.body.whole()) });

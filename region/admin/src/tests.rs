@@ -40,6 +40,7 @@ mod scripted;
 mod services;
 mod settings;
 mod stats;
+mod stopping;
 mod sweeps;
 mod table_files;
 mod tenant_views;

@@ -146,6 +146,17 @@ fn is_nearly_full(used_bytes: u64, capacity_bytes: u64) -> bool {
 }
 
 impl BrokerContext {
+    /// The only node of a region is always ready: no other one could serve its clients better.
+    ///
+    /// # Errors
+    /// Why a node of the region should get no clients now.
+    pub fn readiness(&self, node: NodeId) -> Result<(), membership::NotReady> {
+        match self.cluster.view() {
+            Some(view) if self.options.shared => view.readiness(node.node(), &self.members.voters),
+            Some(_) | None => Ok(()),
+        }
+    }
+
     pub fn new(
         options: BrokerOptions,
         mut defaults: BrokerDefaults,

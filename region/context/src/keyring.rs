@@ -205,6 +205,15 @@ impl Keyring {
         is_awaited.then(|| self.master_in_use(view).err()).flatten()
     }
 
+    /// Whether this node lacks the region's master key, or one that wraps a tenant's key.
+    pub fn lacks_master(&self) -> bool {
+        let lacks_region_master =
+            self.region_master().is_some_and(|id| self.masters().iter().all(|master| master.id() != id));
+        let is_missing =
+            |error: &KeyringError| matches!(error, KeyringError::NoMaster | KeyringError::MissingMaster(_));
+        lacks_region_master || self.tenants.values().filter_map(TenantKey::error).any(is_missing)
+    }
+
     // ---- for operators ----
 
     /// The record with a new key version, and the extra compare and write for its transaction.

@@ -10,6 +10,7 @@ mod backoff;
 mod leader;
 mod limbo;
 mod options;
+mod predecessors;
 mod protocol;
 mod rate;
 mod refill;

@@ -11,8 +11,8 @@
 //!
 //! **Invariants**
 //! - I1  only a leader that is not isolated moves bundles, and only one at a time, except to a new broker (`newcomers`).
-//! - I2  nothing moves to a node that is down, draining, read-only or has not reported its load. Nothing leaves a read-only node
-//!   either: if its metadata log is full too, it never sees the move request, and the bundle, whose owner record has changed,
+//! - I2  nothing moves to a node that is down, draining, read-only, unfit to serve or has not reported its load. Nothing leaves a
+//!   read-only node either: if its metadata log is full too, it never sees the move request, and the bundle, whose owner record has changed,
 //!   could open no topic until there is space.
 //! - I3  a node sheds load only after [`SAMPLES`] consecutive ticks above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
 //!   bundle whose move lowers the load of the hotter of the two nodes.
@@ -384,14 +384,18 @@ fn targets(
     nodes.iter().copied().filter(move |usage| usage.writable && usage.node != from && candidates.contains(&usage.node))
 }
 
-/// The usage of all open nodes; `None` until each has reported its load (I2).
+/// The usage of all open nodes that are fit to serve; `None` until each has reported its load (I2).
 fn node_usages(view: &View, chooser: &Chooser<'_>) -> Option<Vec<NodeUsage>> {
     let usage = |node: NodeId| {
         let load = view.load(node)?;
         let count = chooser.weight_of(node);
         Some(NodeUsage { node, units: load.units, count, writable: !view.is_full(node) })
     };
-    view.open_brokers().flat_map(|node| view.shards.owners(node)).map(usage).collect()
+    view.open_brokers()
+        .filter(|node| !view.is_unfit_to_serve(*node))
+        .flat_map(|node| view.shards.owners(node))
+        .map(usage)
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Failure detection and reassignment of dead nodes' bundles, run on the metadata leader (ADR 0009).
+//! Failure detection, and reassignment of the bundles of dead or unfit nodes, run on the metadata leader (ADR 0009).
 //!
 //! The controller is notified of peer connections and of leadership. It compares what it observes with the view and reconciles
 //! the difference by compare-and-put. Every decision starts from the view again, so a lost response, a conflict or a second
@@ -13,6 +13,7 @@
 //!   [`FAILURE_TIMEOUT`] if this process never heard from the node.
 //! - I3  a bundle is assigned only when its record names an owner that does not count as alive.
 //! - I4  at most [`WRITES_MAX`] writes are in flight, one per key.
+//! - I5  a live node loses its bundles once it has been unfit to serve for [`UNFIT_MAX`], and only to a node that is fit.
 //!
 //! **Out of scope**  Moving bundles for load (`balance`), shutdown or unload. Elections (`meta`).
 //!
@@ -34,6 +35,9 @@ const OBSERVED_MIN: Duration = Duration::from_millis(400);
 const TICK: Duration = Duration::from_millis(100);
 /// A longer gap between wake-ups is a stall: the process was frozen or starved of CPU.
 const STALL_MIN: Duration = Duration::from_millis(300);
+/// Longer than the other nodes need to repeat their checks of the object store. Its outage would otherwise move bundles to the node
+/// that notices it last.
+const UNFIT_MAX: Duration = Duration::from_secs(20);
 /// Maximum writes in flight.
 const WRITES_MAX: usize = 64;
 /// Delay before a key is written again after a failure: the view is stale, or the metadata has no leader.
@@ -110,6 +114,8 @@ pub struct Controller {
     last_run: Mono,
     peers: BTreeMap<NodeId, Peer>,
     blocks: BTreeMap<String, Block>,
+    /// When this leader first saw each node unfit to serve (I5).
+    unfit_since: BTreeMap<NodeId, Mono>,
     /// The next timer deadline.
     due: Option<Mono>,
     seq: u64,
@@ -118,9 +124,18 @@ pub struct Controller {
 impl Controller {
     /// `owner` identifies its metadata requests.
     pub fn new(me: NodeId, owner: OwnerId) -> Self {
-        let peers = BTreeMap::new();
-        let blocks = BTreeMap::new();
-        Self { me, owner, term: 0, leading: None, last_run: Mono(0), peers, blocks, due: None, seq: 0 }
+        Self {
+            me,
+            owner,
+            term: 0,
+            leading: None,
+            last_run: Mono(0),
+            peers: BTreeMap::new(),
+            blocks: BTreeMap::new(),
+            unfit_since: BTreeMap::new(),
+            due: None,
+            seq: 0,
+        }
     }
 
     /// Handles one input with the view as it is now.
@@ -195,6 +210,7 @@ impl Controller {
         if !leads || term > self.term || self.leading.is_none() {
             self.leading = leads.then_some(now.mono);
             self.blocks.clear();
+            self.unfit_since.clear();
         }
         self.term = term;
     }
@@ -233,6 +249,7 @@ impl Controller {
         if now.mono >= since + FAILURE_TIMEOUT || self.all_nodes_decided(now, since, view) {
             self.assign_orphans(view, fx);
         }
+        self.relieve_unfit_nodes(now, view, fx);
     }
 
     /// From when on a node's silence counts (I2).
@@ -245,7 +262,9 @@ impl Controller {
     /// node to the nodes seen first.
     fn all_nodes_decided(&self, now: Now, since: Mono, view: &View) -> bool {
         view.nodes().all(|(node, record, _)| {
-            let is_there = view.alive(node).is_some_and(|(incarnation, _)| incarnation == record.incarnation);
+            let is_alive = view.alive(node).is_some_and(|(incarnation, _)| incarnation == record.incarnation);
+            // A node that has just started may be about to pass its first check of the object store.
+            let is_there = is_alive && !view.is_unfit_to_serve(node);
             let was_there = self.peers.get(&node).is_some_and(|peer| peer.last_seen.is_some());
             record.draining || is_there || (was_there && self.liveness(now, node, since, view) == Liveness::Down)
         })
@@ -303,6 +322,34 @@ impl Controller {
             let node = assignment.record.node;
             chooser.add(bundle, node);
             self.submit(key, assignment.request, Some((bundle.clone(), node)), fx);
+        }
+    }
+
+    /// I5. A node with a full disk keeps its bundles, because it may never see the request (`balance` I2).
+    fn relieve_unfit_nodes(&mut self, now: Now, view: &View, fx: &mut Effects<ControllerEffect>) {
+        let before = std::mem::take(&mut self.unfit_since);
+        let unfit = view.open_brokers().filter(|node| view.is_unfit_to_serve(*node) && !view.is_full(*node));
+        self.unfit_since = unfit.map(|node| (node, before.get(&node).copied().unwrap_or(now.mono))).collect();
+        let overdue = self.unfit_since.iter().filter(|(_, since)| **since + UNFIT_MAX <= now.mono);
+        let overdue: Vec<NodeId> = overdue.map(|(node, _)| *node).collect();
+        if view.is_isolated() {
+            return;
+        }
+
+        let mut chooser = None;
+        for (bundle, _) in overdue.into_iter().flat_map(|node| view.bundles_on(node)) {
+            let key = keys::owner_key(&bundle.0, bundle.1);
+            if self.blocks.len() >= WRITES_MAX {
+                return;
+            }
+            if self.blocks.contains_key(&key) || view.is_moving(bundle) {
+                continue;
+            }
+            let chooser = chooser.get_or_insert_with(|| self.chooser(view));
+            let Some(to) = chooser.choose(&bundle.0).filter(|to| !view.is_unfit_to_serve(*to)) else { continue };
+            let Some(request) = view.move_bundle(bundle, to) else { continue };
+            chooser.add(bundle, to);
+            self.submit(key, request, Some((bundle.clone(), to)), fx);
         }
     }
 

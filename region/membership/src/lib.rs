@@ -9,12 +9,16 @@
 mod auditor;
 mod balance;
 mod controller;
+#[cfg(test)]
+mod fixture;
 mod gateways;
 mod isolation;
 mod records;
 mod role;
 mod shards;
+mod stop_check;
 mod view;
+mod voters;
 
 pub use auditor::{AuditStats, Auditor, AuditorEffect, AuditorOptions};
 pub use balance::{BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad, REPORTED_BUNDLES_MAX};
@@ -22,10 +26,14 @@ pub use balance::{SHEDDING_EXCLUDED, parse_namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT};
 pub use gateways::{choose_gateways, set_partitioned};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
-pub use records::{AliveRecord, ListenerAddresses, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
+pub use records::{
+    AliveRecord, ListenerAddresses, NodeFaults, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of,
+};
 pub use role::{NodeRole, ROLES_FORMAT};
 pub use shards::default_bundles;
+pub use stop_check::{StopCheck, StopObstacle};
 pub use view::{
-    Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES, View, ViewChange,
-    written_values,
+    Assignment, BundleId, NodeFault, NotReady, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES,
+    View, ViewChange, written_values,
 };
+pub use voters::target_voters;

@@ -15,7 +15,7 @@ use wire::commands::BrokerUrls;
 /// The version of this binary.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// `/nodes/ID`: a node's identity and addresses. Written by the node itself, except `retiring`.
+/// `/nodes/ID`: a node's identity and addresses. Written by the node itself, except `retiring` and `is_replaced`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeRecord {
@@ -69,6 +69,15 @@ pub struct NodeRecord {
     /// The node has no object store. Versions before format 18 drop the field.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_store: bool,
+    /// What the node needs and lacks now. Older versions drop the field.
+    #[serde(skip_serializing_if = "NodeFaults::is_empty")]
+    pub faults: NodeFaults,
+    /// The node was asked to stop, and serves until the region can do without it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_stop: bool,
+    /// Another node has this one's address, and all of its entries that had a second replica.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_replaced: bool,
     /// All shards, starting with shard 0; empty if there is only one. Older versions drop the field.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shards: Vec<ShardAddresses>,
@@ -83,6 +92,24 @@ pub struct NodeRecord {
     /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub usage_id: Option<NodeId>,
+}
+
+/// The faults that a node reports in its record. A full disk is in its load report instead, because it may be unable to write then.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeFaults {
+    /// It has not passed a check of the object store since it started, or has failed the last one.
+    pub store: bool,
+    /// It lacks a master key that the region uses.
+    pub keys: bool,
+    /// Its bookie may have lost entries that are not repaired yet.
+    pub entries: bool,
+}
+
+impl NodeFaults {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// Advertised listeners by name. Each maps ordinary addresses to those that its clients use instead, both as `host:port`.
@@ -115,6 +142,12 @@ impl NodeRecord {
             writes.push(Write::Put { key: format!("{}{id}", keys::FREE_USAGE_IDS), value: id.into() });
         }
         writes
+    }
+
+    /// Whether both are nodes with data at one address. Only one of them can run, so the other's disk was probably replaced.
+    pub fn shares_address_with(&self, other: &Self) -> bool {
+        let have_data = self.role.stores() && other.role.stores();
+        have_data && !self.peer_address.is_empty() && self.peer_address == other.peer_address
     }
 
     /// Replaces the client addresses with those of a shard.

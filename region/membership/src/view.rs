@@ -25,11 +25,13 @@ use tenancy::keys::{self, Key};
 
 mod chooser;
 mod moves;
+mod readiness;
 mod replicas;
 mod rules;
 
 pub(crate) use chooser::Chooser;
 pub use moves::OwnerChange;
+pub use readiness::{NodeFault, NotReady};
 pub use rules::PlacementRule;
 
 /// The metadata prefixes that a view must be fed with.
@@ -393,13 +395,21 @@ impl View {
 
     /// Marks this node as draining. `None` on shards other than 0, and when its record is not stored or says so already.
     pub fn drain(&self, is_gradual: bool) -> Option<MetaRequest> {
+        self.edit_own_record(|record| {
+            record.draining = true;
+            record.drains_gradually = is_gradual && !record.role.stores();
+        })
+    }
+
+    /// The compare-and-put that changes this node's record. `None` on shards other than 0, and if the change has no effect.
+    pub fn edit_own_record(&self, edit: impl FnOnce(&mut NodeRecord)) -> Option<MetaRequest> {
         let stored = self.nodes.get(&self.me).filter(|stored| stored.version != UNSTORED)?;
-        let key = keys::node_key(self.me);
-        let drains_gradually = is_gradual && !stored.record.role.stores();
-        let record = NodeRecord { draining: true, drains_gradually, ..stored.record.clone() };
+        let mut record = stored.record.clone();
+        edit(&mut record);
         if record == stored.record {
             return None;
         }
+        let key = keys::node_key(self.me);
         let compare = vec![Compare::Version { key: key.clone(), version: stored.version }];
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }

@@ -11,6 +11,7 @@ mod admin_api;
 mod balance;
 mod bookies;
 mod disks;
+mod faults;
 mod gateways;
 mod io;
 mod journals;
@@ -88,6 +89,8 @@ pub struct Node {
     requests: PeerRequests,
     limiters: limiters::Limiters,
     shards: shards::Shards,
+    /// `None` until the first check of the object store has ended.
+    faults: Option<faults::Faults>,
     /// Empty between steps (I1).
     effects: VecDeque<Effect>,
     /// Empty between calls; kept to reuse its allocation.
@@ -131,6 +134,7 @@ impl Node {
             requests: PeerRequests::default(),
             limiters: limiters::Limiters::new(),
             shards: shards::Shards::default(),
+            faults: None,
             effects: VecDeque::new(),
             bookie_fx: Effects::new(),
         };
@@ -236,6 +240,8 @@ impl Node {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::SampleTraffic => self.with_admin(|admin, core, fx| admin.sample_traffic(now, core, fx)),
+            Input::RequestStop => self.with_admin(|admin, core, fx| admin.request_stop(now, core, fx)),
+            Input::StoreChecked { has_access } => self.handle_store_access(now, has_access),
             Input::Memory(budgets) => budgets.apply(&mut self.broker),
             Input::Store { id, result } => self.handle_store(now, id, result),
             Input::JobDone(done) if done.owner == ADMIN_OWNER => {
@@ -268,6 +274,7 @@ impl Node {
             self.search_orphans_soon(now);
         }
         journals::flush_for_moves(self, now, &events);
+        self.review_faults_after(now, &events);
 
         // The broker applies the events to the view of the metadata, which all the components below read.
         self.send_to_broker(now, BrokerInput::MetaEvents(events));

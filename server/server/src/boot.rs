@@ -8,6 +8,7 @@ mod options;
 mod records;
 mod role;
 mod shards;
+mod stop_wait;
 mod storage;
 mod supervisor;
 
@@ -65,6 +66,8 @@ pub struct Server {
     pub data: PathBuf,
     /// The ports of the shards after the first.
     shard_ports: Vec<Ports>,
+    /// `[node] stop_wait_seconds`.
+    stop_wait: Duration,
     shards: ShardSet,
     threads: ShardThreads,
     meta: MetaStore,
@@ -190,6 +193,7 @@ impl Server {
             if config.node.role.stores() {
                 stamps = Some(Stamps::start(&meta, &config.data, &cluster, pool.handle()));
             }
+            task::spawn(pool.handle(), "store-checks", executors.store.clone().watch_access(shards.first().clone()));
             let handler = Arc::clone(&cluster.handler);
             spawn_cluster_tasks(cluster, &config, &meta, &shards, &connections, pool.handle());
 
@@ -221,6 +225,7 @@ impl Server {
             quic: urls.quic,
             data: config.data,
             shard_ports,
+            stop_wait: Duration::from_secs(config.node.stop_wait_s),
             shards,
             threads,
             meta: storage.meta,

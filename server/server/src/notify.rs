@@ -24,6 +24,11 @@ pub fn stopping() {
     notify(&message("STOPPING=1\n", "closing topics"));
 }
 
+/// Reports that a shutdown waits for the region, and asks for a further minute before the process is killed.
+pub(crate) fn delaying_stop() {
+    notify(&message("EXTEND_TIMEOUT_USEC=60000000\n", "waiting until the region can do without this node"));
+}
+
 /// Reports what startup is waiting for, for `systemctl status`.
 pub(crate) fn waiting(status: &str) {
     notify(&message("", status));

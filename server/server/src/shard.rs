@@ -463,6 +463,7 @@ impl Shard {
             }
             Output::ClusterFrame { to, frame } => self.send_cluster_frame(to, frame),
             Output::Store { id, request } => self.executors.store.submit(id, request, self.handle()),
+            Output::CheckStore => self.executors.store.request_check(),
             Output::Read(job) => self.execute_one(Output::Job(job.bind(Arc::clone(&self.executors.tenant_data)))),
             Output::Job(job) => {
                 cpu_time::spawn_job(job, &self.node, self.handle(), self.executors.clock, &self.executors.pool)

@@ -2,20 +2,22 @@
 //!
 //! | signal | effect |
 //! |---|---|
-//! | SIGTERM, SIGINT | closes the topics and exits with code 0; during startup there is nothing to close |
-//! | SIGHUP | reloads changed certificates at once ([`reloads`]); acts as SIGTERM if the terminal is gone |
+//! | SIGINT | closes the topics and exits with code 0; during startup there is nothing to close |
+//! | SIGTERM | the same, after the wait of `[node] stop_wait_seconds` for the region (`boot::stop_wait`) |
+//! | SIGHUP | reloads changed certificates at once ([`reloads`]); acts as SIGINT if the terminal is gone |
 //! | SIGUSR1, SIGUSR2 | logged and ignored |
 //! | SIGPIPE, SIGXFSZ | ignored: the write returns an error |
 //! | SIGQUIT | exits at once, with a core dump if enabled, to diagnose a hang |
 //!
-//! **States**  Starting → Serving → Stopping. A stop signal during startup exits immediately, even while waiting for other nodes:
-//! the data on disk is crash-safe.
+//! **States**  Starting → Serving → (Terminating →) Stopping. A stop signal during startup exits immediately, even while waiting for
+//! other nodes: the data on disk is crash-safe.
 //!
 //! **Out of scope**  The shutdown sequence (`boot`), signals to PID 1 (`init`).
 
 use crate::stop;
 use std::io::{self, IsTerminal};
 use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{Notify, watch};
@@ -28,7 +30,7 @@ static STOP: Notify = Notify::const_new();
 /// Logged in place of a signal name.
 const ADMIN_REQUEST: &str = "a request of the admin API";
 
-/// Starts a graceful shutdown, like SIGTERM.
+/// Starts a graceful shutdown, like SIGINT.
 pub(crate) fn request_shutdown() {
     STOP.notify_one();
 }
@@ -53,10 +55,12 @@ impl Reloads {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     Starting,
     Serving,
+    /// SIGTERM has arrived. The server may wait for its region before it stops.
+    Terminating,
     Stopping,
 }
 
@@ -92,25 +96,35 @@ impl Signals {
 
     /// Returns when the server is asked to stop.
     pub fn wait_for_stop(&self) {
-        drop(self.phase.1.wait_while(self.lock(), |phase| *phase != Phase::Stopping));
+        drop(self.phase.1.wait_while(self.lock(), |phase| *phase < Phase::Terminating));
+    }
+
+    /// Whether the server is told to stop without further delay within this time.
+    pub(crate) fn must_stop_within(&self, time: Duration) -> bool {
+        let waited = self.phase.1.wait_timeout_while(self.lock(), time, |phase| *phase != Phase::Stopping);
+        let (phase, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        *phase == Phase::Stopping
     }
 
     async fn run(self, mut streams: SignalStreams, had_terminal: bool) {
         loop {
             match streams.next().await {
-                "SIGHUP" if had_terminal && !io::stderr().is_terminal() => self.stop("SIGHUP: the terminal is gone"),
+                "SIGHUP" if had_terminal && !io::stderr().is_terminal() => {
+                    self.stop("SIGHUP: the terminal is gone", Phase::Stopping);
+                }
                 "SIGHUP" => {
                     // Tasks that subscribe later poll once at their start.
                     RELOADS.send_replace(());
                     tracing::info!("SIGHUP: certificates are read if they changed");
                 }
-                name @ ("SIGTERM" | "SIGINT" | ADMIN_REQUEST) => self.stop(name),
+                name @ "SIGTERM" => self.stop(name, Phase::Terminating),
+                name @ ("SIGINT" | ADMIN_REQUEST) => self.stop(name, Phase::Stopping),
                 name => tracing::info!("{name}: nothing to do; SIGTERM stops the server"),
             }
         }
     }
 
-    fn stop(&self, reason: &str) {
+    fn stop(&self, reason: &str, next: Phase) {
         let mut phase = self.lock();
         match *phase {
             Phase::Starting => {
@@ -118,9 +132,9 @@ impl Signals {
                 stop::exit_now(0);
             }
             Phase::Serving => tracing::info!("{reason}: stopping"),
-            Phase::Stopping => (),
+            Phase::Terminating | Phase::Stopping => (),
         }
-        *phase = Phase::Stopping;
+        *phase = next.max(*phase);
         self.phase.1.notify_all();
     }
 

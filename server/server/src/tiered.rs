@@ -6,6 +6,7 @@
 //! - I1  startup never waits for the store.
 //! - I2  each request gets exactly one response, also without a store.
 
+mod access;
 mod checkpoints;
 mod copies;
 mod markers;
@@ -34,7 +35,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use storage_io::tiered::{Check, Executor, Store};
 use tokio::runtime::{Builder, Handle, Runtime};
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 const NO_STORE: &str =
@@ -104,6 +105,8 @@ pub(crate) struct StoreHandle {
     runtime: Handle,
     store: Option<Arc<NodeStore>>,
     meta: MetaHandle,
+    /// Wakes the task of `access`.
+    check_wanted: Arc<Notify>,
 }
 
 impl std::fmt::Debug for StoreHandle {
@@ -141,7 +144,9 @@ pub(crate) fn start(
 ) -> Result<(StoreHandle, StoreThreads), BootError> {
     let Some(config) = config else {
         task::spawn(pool, "offload-startup", warn_at_startup(None, meta.clone()));
-        return Ok((StoreHandle { runtime: pool.clone(), store: None, meta: meta.clone() }, StoreThreads(None)));
+        let handle =
+            StoreHandle { runtime: pool.clone(), store: None, meta: meta.clone(), check_wanted: Arc::default() };
+        return Ok((handle, StoreThreads(None)));
     };
     let threads = runtime(config.threads).map_err(io_error("start the threads of tiered storage"))?;
     let runtime = threads.handle().clone();
@@ -174,7 +179,7 @@ pub(crate) fn start(
             markers.watch(&watched.bucket).await;
         }
     });
-    Ok((StoreHandle { runtime, store: Some(store), meta: meta.clone() }, threads))
+    Ok((StoreHandle { runtime, store: Some(store), meta: meta.clone(), check_wanted: Arc::default() }, threads))
 }
 
 /// Checks the bucket from a process that is not a running node. A directory that the node would create is not created.
@@ -214,11 +219,15 @@ impl StoreHandle {
     pub(crate) fn submit(&self, id: RequestId, request: StoreRequest, node: &NodeHandle) {
         let store = self.store.clone();
         let node = node.clone();
+        let check_wanted = Arc::clone(&self.check_wanted);
         task::spawn(&self.runtime, "store-request", async move {
             let result = match store {
                 Some(store) => Box::pin(store.execute(request)).await,
                 None => Err(StoreError::unavailable(NO_STORE)),
             };
+            if result.as_ref().is_err_and(|error| error.kind == StoreErrorKind::Unavailable) {
+                check_wanted.notify_one();
+            }
             // An error means that the process is exiting.
             let _ = node.send(ShardInput::Node(Input::Store { id, result })).await;
         });

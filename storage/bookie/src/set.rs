@@ -142,6 +142,19 @@ impl DiskSet {
         self.disks.iter().all(|(_, bookie)| bookie.is_read_only())
     }
 
+    /// Whether any ledger is in limbo. This looks at every ledger.
+    pub fn may_lack_entries(&self) -> bool {
+        match self.limbo_after(LedgerId(0)) {
+            LimboStatus::Unmeasured => true,
+            LimboStatus::Ledgers { ledgers, .. } => !ledgers.is_empty(),
+        }
+    }
+
+    fn limbo_after(&self, after: LedgerId) -> LimboStatus {
+        let is_measured = self.start.is_none() && self.marking.is_idle() && !self.disks.has_unmeasured_loss();
+        if is_measured { self.disks.limbo_after(after) } else { LimboStatus::Unmeasured }
+    }
+
     /// Bytes in use on the online disks, and the usage at which they refuse entries; `None` while the size of one is unknown.
     pub fn usage(&self) -> Option<(u64, u64)> {
         self.disks.iter().try_fold((0_u64, 0_u64), |(used, capacity), (_, bookie)| {
@@ -207,11 +220,7 @@ impl DiskSet {
                 Err(BookieResponse::Repaired { id, ledger, lifted: false })
             }
             BookieRequest::Repaired { ledger, .. } => Ok(self.disks.home(ledger)),
-            BookieRequest::Limbo { id, after } => {
-                let is_measured = self.start.is_none() && self.marking.is_idle() && !self.disks.has_unmeasured_loss();
-                let status = if is_measured { self.disks.limbo_after(after) } else { LimboStatus::Unmeasured };
-                Err(BookieResponse::Limbo { id, status })
-            }
+            BookieRequest::Limbo { id, after } => Err(BookieResponse::Limbo { id, status: self.limbo_after(after) }),
             BookieRequest::Missing { id, ledger, range } => {
                 let (ranges, until) = self.missing(ledger, range);
                 Err(BookieResponse::Missing { id, ledger, until, ranges })

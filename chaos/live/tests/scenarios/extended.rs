@@ -192,6 +192,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("pattern_consumers.py", 7),
     // Nodes are removed replaced and refused by name while publishing goes on.
     timed("membership.py", 51),
+    // Every disk is replaced in turn with no command, and a stop waits until the region can do without the node.
+    timed("operations/replacement.py", 35),
+    // A node without a majority, the store or a key is not ready, and gives its topics away.
+    timed("operations/readiness.py", 70),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.
     timed("storage/node_roles.py", 100),
     // Producers and consumers of both storage classes miss nothing while brokers join and leave; prints their pauses.

@@ -238,6 +238,7 @@ impl World {
             Output::Stop => self.alarms.push(format!("node {by} stops without a request")),
             Output::Log(record) => unreachable!("debug logging is off in simulated nodes: {record:?}"),
             Output::Relay(output) => self.execute_relay(by, output),
+            Output::CheckStore => unreachable!("no simulated node has had a first check of its store"),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {

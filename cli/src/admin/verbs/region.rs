@@ -156,6 +156,9 @@ pub(super) fn nodes() -> Vec<Verb> {
             -> "Its leader and term, and the revision that each member has applied";
         "disks" GET "cluster/disks" [] Super "The log directories of the node at --admin-url" -> "One line per disk"
             => Action::List("ID=id STATE=state LEDGERS=ledgers FREE=freeBytes SIZE=sizeBytes PATH=path");
+        "can-stop" GET "cluster/nodes/{node}/can-stop" [] Super
+            "Check that the region keeps its majority and enough replicas without a node; if not, exit with code 1"
+            -> "The node, if it may stop";
         "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }, DRAIN] Super
             "Permanently remove a node from this region";
         "cancel-drain" DELETE "cluster/nodes/{node}/drain" [] Super "Stop draining a node, so that it gets new entries again";

@@ -42,9 +42,14 @@ pub(crate) fn require_other_bookies(context: &Context<'_>, node: NodeId, wanted:
     Err(ApiError::new(412, format!("node {node} cannot be drained: {rule}")))
 }
 
-type LedgerCheck = Box<dyn Fn(&Context<'_>, LedgerId, &LedgerMetadata) -> Result<(), ApiError> + Send>;
+pub(super) type LedgerCheck = Box<dyn Fn(&Context<'_>, LedgerId, &LedgerMetadata) -> Result<(), ApiError> + Send>;
 
-fn scan(after: Option<String>, each: LedgerCheck, then: Box<dyn FnOnce(&Context<'_>) -> Next + Send>) -> Next {
+/// Checks every ledger after this key, and continues if all have passed.
+pub(super) fn scan(
+    after: Option<String>,
+    each: LedgerCheck,
+    then: Box<dyn FnOnce(&Context<'_>) -> Next + Send>,
+) -> Next {
     let request = MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after, limit: PAGE };
     Step::meta(request, move |context, response| {
         let MetaResponse::Range { items, more } = response else { return Err(meta_error(keys::LEDGERS, response)) };

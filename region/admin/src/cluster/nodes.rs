@@ -8,7 +8,7 @@
 
 use crate::cluster::last_replica::{require_other_bookies, require_other_replicas, require_spares};
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, edit_record};
+use crate::handler::record::{Edit, edit_record, get_record};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::listeners::web_urls;
 use crate::http::response::{ApiError, json, no_content};
@@ -66,6 +66,9 @@ fn describe(
         "zone": zone.map(|(_, zone)| zone),
         "up": up,
         "draining": record.draining || record.retiring,
+        "awaitsStop": record.awaits_stop,
+        "notReady": core.readiness(node).err().map(|reason| reason.to_string()),
+        "replacedBy": core.cluster.view().and_then(|view| view.successor_of(node)).map(|successor| successor.0),
         "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
         "incarnation": if core.options.shared { record.incarnation } else { 0 },
         "version": record.version,
@@ -139,13 +142,22 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
     let force = call.flag("force");
     let core = context.core;
-    let view =
-        core.cluster.view().filter(|view| view.nodes().any(|(id, ..)| id == node)).ok_or_else(|| unknown(node))?;
+    let Some(view) = core.cluster.view().filter(|view| view.nodes().any(|(id, ..)| id == node)) else {
+        return confirm_replaced(node);
+    };
     if call.flag("drain") {
         return require_spares(node, move |_| drain(node));
     }
     check_removable(core, view, node, force)?;
     if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
+}
+
+/// Succeeds for a node that the region has removed by itself. Scripts that replace a machine expect to remove its node.
+fn confirm_replaced(node: NodeId) -> Next {
+    get_record(keys::replaced_key(node), move |_, found| match found {
+        Some(_) => Ok(Step::Reply(no_content())),
+        None => Err(unknown(node)),
+    })
 }
 
 /// Starts to copy a node's replicas to the other nodes.
@@ -191,7 +203,7 @@ pub(crate) fn cancel_drain(_context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn unknown(node: NodeId) -> ApiError {
+pub(super) fn unknown(node: NodeId) -> ApiError {
     ApiError::new(404, format!("the region has no node {node}: `cluster status` lists its nodes"))
 }
 

@@ -93,6 +93,8 @@ const MEMBERS: &[Column<Members>] = &[
     sum("meridian_members_up", "Members that are up; 1 on a node that has lost the majority.", |own| own.up as f64),
     sum("meridian_brokers_up", "Members that are up and take bundles.", |own| own.brokers_up as f64),
     sum("meridian_bookies_up", "Members that are up and take entries.", |own| own.bookies_up as f64),
+    sum("meridian_node_ready", "1 while this node can serve clients.", |own| f64::from(own.is_ready)),
+    sum("meridian_node_awaits_stop", "1 while this node's shutdown waits for its region.", |own| f64::from(own.awaits_stop)),
 ];
 
 #[rustfmt::skip]

@@ -32,6 +32,10 @@ pub(crate) struct Members {
     pub up: usize,
     pub brokers_up: usize,
     pub bookies_up: usize,
+    /// Whether `/readyz` succeeds on this node.
+    pub is_ready: bool,
+    /// This node was asked to stop, and the region cannot do without it yet.
+    pub awaits_stop: bool,
     /// This node's role.
     pub role: membership::NodeRole,
     /// This node's active shards.
@@ -45,9 +49,10 @@ pub(crate) struct ShardLoad {
 }
 
 impl Members {
-    pub(crate) fn of(view: Option<&membership::View>) -> Self {
-        let Some(view) = view else {
-            return Self { registered: 1, up: 1, brokers_up: 1, bookies_up: 1, ..Self::default() };
+    pub(crate) fn of(core: &context::BrokerContext) -> Self {
+        let is_ready = core.readiness(core.options.node).is_ok();
+        let Some(view) = core.cluster.view() else {
+            return Self { registered: 1, up: 1, brokers_up: 1, bookies_up: 1, is_ready, ..Self::default() };
         };
         // Without a majority no node can be marked as down, so the liveness records are stale.
         let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };
@@ -61,6 +66,8 @@ impl Members {
             up,
             brokers_up: view.open_brokers().count(),
             bookies_up: view.open_bookies().count(),
+            is_ready,
+            awaits_stop: view.node(view.me().node()).is_some_and(|record| record.awaits_stop),
             role: view.role(view.me()),
             shards: shards.collect(),
         }

@@ -16,7 +16,7 @@ pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next +
     commands::broker_stats(move |context, broker| {
         let core = context.core;
         let tenants = TenantsUsage::of(core);
-        let members = Members::of(core.cluster.view());
+        let members = Members::of(core);
         let options = core.options.clone();
         let disks = core.disks.clone();
         then(

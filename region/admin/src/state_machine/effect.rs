@@ -59,4 +59,6 @@ pub enum AdminEffect {
     Warn {
         text: String,
     },
+    /// The region can do without this node, which has asked to stop.
+    Stop,
 }

@@ -1,7 +1,7 @@
 //! Region-level routes: probes, clusters, tenants, brokers and geo-replication.
 
 use crate::cluster::placement::{affinity, bookies, domains, isolation, quotas};
-use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations};
+use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations, stopping};
 use crate::geo::{failover, primaries, readiness, switchover};
 use crate::monitoring::{prometheus, tenant_views};
 use crate::table::Route;
@@ -12,7 +12,7 @@ pub(super) const PROBES: &[Route] = rows! { "";
     Get "metrics" metrics prometheus::page => "Get the metrics in Prometheus's format";
     Get "status.html" open probes::status => "Check that the node responds, as Pulsar's status page";
     Get "livez" open probes::ok => "Check that the node is alive";
-    Get "readyz" open probes::ok => "Check that the node is ready";
+    Get "readyz" open probes::ready => "Check that the node can serve clients";
     Get "readyz/primary/:tenant/:namespace" open failover::probe => "Check that this region serves a protected namespace";
     Get "admin/v2/brokers/health" open broker_ops::health => "Check the node's health";
     Get "admin/v2/brokers/ready" open probes::ok => "Check that the node is ready";
@@ -99,6 +99,7 @@ pub(super) const NODES: &[Route] = rows! { "admin/v2/cluster";
     Get "/status" (Broker ReadBroker) nodes::status => "Get the status of all nodes";
     Get "/quorum" (Broker ReadBroker) nodes::quorum => "Get the state of the metadata quorum";
     Get "/disks" (Broker ReadBroker) nodes::disks => "Get the state of the disks";
+    Get "/nodes/:node/can-stop" (Broker ReadBroker) stopping::can_stop => "Check that the region can do without a node";
     Delete "/nodes/:node" (Broker WriteBroker) nodes::remove => "Remove a node";
     Delete "/nodes/:node/drain" (Broker WriteBroker) nodes::cancel_drain => "Cancel a node's drain";
 };

@@ -52,6 +52,8 @@ pub(crate) struct Fixture {
     pub audited: Vec<AuditEvent>,
     /// Lines for the server log.
     pub logged: Vec<String>,
+    /// The node's request to stop has succeeded.
+    pub may_stop: bool,
     held: Vec<MetaEvent>,
     /// The scheme of subsequent requests.
     pub scheme: Scheme,
@@ -131,6 +133,12 @@ impl Fixture {
         self.apply_events(events);
     }
 
+    pub(crate) fn request_stop(&mut self) {
+        let mut fx = Effects::new();
+        self.api.request_stop(self.now, self.broker.core(), &mut fx);
+        self.settle(fx);
+    }
+
     /// Delivers metadata events.
     pub(crate) fn apply_events(&mut self, events: Vec<MetaEvent>) {
         let mut fx = Effects::new();
@@ -198,6 +206,7 @@ impl Fixture {
             storage: Storage::new(1),
             audited: Vec::new(),
             logged: Vec::new(),
+            may_stop: false,
             held: Vec::new(),
             scheme: Scheme::Http,
             http_ids: 0,
@@ -445,6 +454,7 @@ impl Fixture {
             AdminEffect::Reply { id, response } => self.responses.push((id, response)),
             AdminEffect::Broker { id, command } => self.broker.handle(self.now, BrokerInput::Admin { id, command }),
             AdminEffect::PeerRequest { .. } | AdminEffect::PeerResponse { .. } => self.out.push(effect),
+            AdminEffect::Stop => self.may_stop = true,
             AdminEffect::Audit(event) => self.audited.push(*event),
             AdminEffect::Job(job) => self.api.handle_job(self.now, job.run(), self.broker.core(), fx),
             AdminEffect::Read(job) => self.execute(AdminEffect::Job(job.bind(std::sync::Arc::new(()))), fx),

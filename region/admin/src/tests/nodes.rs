@@ -68,6 +68,14 @@ fn a_node_that_is_up_is_removed_only_by_force_or_when_it_is_drained() {
 }
 
 #[test]
+fn the_removal_of_a_node_that_the_region_has_replaced_succeeds() {
+    let mut fixture = Fixture::of_nodes(3);
+    fixture.put(keys::replaced_key(NodeId(7)), "true".into());
+    fixture.ok(Delete, "/admin/v2/cluster/nodes/7", "");
+    assert_eq!(fixture.rejected(Delete, "/admin/v2/cluster/nodes/8", "").0, 404);
+}
+
+#[test]
 fn a_node_that_is_down_is_removed_unless_the_metadata_would_lose_its_majority() {
     let mut fixture = Fixture::of_nodes(3);
     fixture.delete(keys::alive_key(NodeId(3)));

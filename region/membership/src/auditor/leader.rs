@@ -13,7 +13,8 @@
 //!
 //! **Invariants**
 //! - I1  only the leader lists or assigns; it stops renewing its jobs when it loses the leadership.
-//! - I2  a node that is down for less than the grace period is not replaced: it may return with all its data.
+//! - I2  a node that is down for less than the grace period is not replaced: it may return with all its data. One whose address
+//!   another node has taken gets no grace period.
 //! - I3  a job ends only when the rate limit has covered its bytes, so the limit holds across ledgers.
 //! - I4  at most [`LEDGERS_MAX`] ledgers are queued; the next scan finds the rest.
 //! - I5  a ledger is recovered only after its last fragment has been under-replicated for [`ABANDONED_AFTER`] with spare bookies
@@ -31,6 +32,7 @@ mod probes;
 use super::assignments::Assignments;
 use super::backoff::RepairBackoff;
 use super::limbo::Limbo;
+use super::predecessors::{Completion, Predecessors};
 use super::protocol::{Job, JobId, Outbox, Work};
 use super::refill::{ProbeResult, Refill, RefillTarget};
 use super::scan::{self, DegradedLedger, LostBookies, ScanResult, read_page};
@@ -333,11 +335,12 @@ impl Leader {
         earliest(due, Some(now.mono + pause)).unwrap_or(now.mono + pause)
     }
 
-    fn request_page(&mut self, now: Now, mut scan: Box<ScanResult>, fx: &mut Effects<AuditorEffect>) {
+    fn request_page(&mut self, now: Now, mut scan: Box<ScanResult>, view: &View, fx: &mut Effects<AuditorEffect>) {
         assert!(self.leading, "Leader I1: only a leader lists");
         if scan.after.is_none() {
             self.scan_at = None;
             scan.assigned = self.assignments.replacements().collect();
+            scan.predecessors = Predecessors::of(view);
         }
         let id = next_id(self.owner, &mut self.seq);
         let request =
@@ -354,13 +357,20 @@ impl Leader {
         read_page(&items, &staying, LEDGERS_MAX, &mut scan); // I4
         scan.after = items.into_iter().next_back().map(|(key, _)| key);
         if more && scan.after.is_some() {
-            return self.request_page(now, scan, fx);
+            return self.request_page(now, scan, view, fx);
         }
         let stats = &mut self.stats;
         stats.ledgers = scan.ledgers;
         stats.entries = scan.entries;
         stats.entries_below_ack_quorum = scan.entries_below_ack_quorum;
         self.unchecked.apply_scan(now, scan.unchecked);
+        // The next scan repeats a write that fails.
+        let completions = scan.predecessors.completions();
+        let has_completions = !completions.is_empty();
+        for Completion { request, log_text } in completions {
+            fx.push(AuditorEffect::Meta { id: next_id(self.owner, &mut self.seq), request });
+            fx.push(AuditorEffect::Alarm { text: log_text });
+        }
         let lost = self.lost(now, view);
         let open: Vec<NodeId> = writable_nodes(view).collect(); // I6
         let mut degraded = scan.degraded;
@@ -372,9 +382,12 @@ impl Leader {
         });
         self.defer_to_writers(now, &mut degraded, &lost, &open);
         degraded.retain(|one| one.needs_recovery || self.backoff.is_due(now, one.ledger)); // I7
-        degraded.sort_by_key(|one| (one.replicas_left, one.ledger));
+        // A ledger without a readable replica would keep a worker from those that it can repair.
+        degraded.sort_by_key(|one| (one.is_unreadable(&self.alive), one.replicas_left, one.ledger));
         assert!(degraded.len() <= LEDGERS_MAX, "Leader I4: {} ledgers", degraded.len());
-        self.idle_scans = if degraded.is_empty() { (self.idle_scans + 1).min(RESCAN_DOUBLINGS_MAX) } else { 0 };
+        let delays_successor = has_completions || (!scan.predecessors.is_empty() && !self.unsettled.is_empty());
+        let is_idle = degraded.is_empty() && !delays_successor;
+        self.idle_scans = if is_idle { (self.idle_scans + 1).min(RESCAN_DOUBLINGS_MAX) } else { 0 };
         degraded.retain(|one| !scan.assigned.contains(&one.ledger));
         self.queue = degraded.into();
         self.progressed = false;
@@ -395,11 +408,12 @@ impl Leader {
         });
     }
 
-    /// The bookies to replace, as this leader sees it: down for the grace period (I2), being drained, or removed from the region.
+    /// The bookies to replace, as this leader sees it: down for the grace period or replaced (I2), being drained, or removed.
     fn lost(&self, now: Now, view: &View) -> LostBookies {
         let expired = |since: &Mono| *since + self.options.grace <= now.mono;
         let kept = view.nodes().map(|(node, ..)| node).filter(|node| !self.down.get(node).is_some_and(expired));
-        LostBookies { kept: kept.filter(|node| view.keeps_replicas(*node)).collect() }
+        let kept = kept.filter(|node| view.keeps_replicas(*node) && view.successor_of(*node).is_none());
+        LostBookies { kept: kept.collect() }
     }
 
     // ---- repairing ----
@@ -420,7 +434,7 @@ impl Leader {
             let VersionedMetadata { metadata, version } = next.metadata;
             self.assignments.push(Job { ledger: next.ledger, metadata, version, work }, None, view);
         }
-        self.idle(now, fx); // I8
+        self.idle(now, view, fx); // I8
     }
 
     fn recover(

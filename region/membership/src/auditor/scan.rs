@@ -1,5 +1,6 @@
 //! Scan of one page of ledger metadata for under-replicated ledgers.
 
+use super::predecessors::Predecessors;
 use base::{LedgerId, NodeId};
 use bytes::Bytes;
 use ledger::{LedgerMetadata, MetadataOutcome, UnderReplicatedFragment, UnderReplication, VACANT, VersionedMetadata};
@@ -44,6 +45,11 @@ impl DegradedLedger {
         self.fragments.iter().any(|fragment| !fragment.settled && self.has_spare(fragment, lost, open))
     }
 
+    /// Whether some of its entries are on no live bookie. One that is being drained counts as lost, and can still be read.
+    pub(super) fn is_unreadable(&self, alive: &BTreeSet<NodeId>) -> bool {
+        self.replicas_left == 0 && self.bookies.is_disjoint(alive)
+    }
+
     fn has_spare(&self, fragment: &UnderReplicatedFragment, lost: &LostBookies, open: &[NodeId]) -> bool {
         let taken = &self.metadata.metadata.fragment_of(fragment.first_entry).bookies;
         let concerned = fragment.lost.iter().any(|node| *node == VACANT || lost.is_lost(*node));
@@ -64,6 +70,7 @@ pub(super) struct ScanResult {
     pub(super) entries_below_ack_quorum: u64,
     /// Ledgers that a recovery closed, and their bookies.
     pub(super) unchecked: BTreeMap<LedgerId, BTreeSet<NodeId>>,
+    pub(super) predecessors: Predecessors,
 }
 
 /// Adds a page to the scan result. At most `ledgers_max` ledgers are kept; all are counted.
@@ -76,6 +83,7 @@ pub(super) fn read_page(
     for (key, value) in items {
         let Some(Key::Ledger(ledger)) = Key::parse(key) else { continue };
         let Some(metadata) = decode(value) else { continue };
+        found.predecessors.count_ledger(&metadata.metadata);
         if metadata.metadata.unchecked && metadata.metadata.closed().is_some() && found.unchecked.len() < ledgers_max {
             found.unchecked.insert(ledger, metadata.metadata.bookies());
         }

@@ -1,6 +1,7 @@
 //! Auditors on one store with model bookies.
 
 mod limbo;
+mod predecessors;
 mod racks;
 mod space;
 mod unchecked;
@@ -151,7 +152,10 @@ impl World {
     fn execute(&mut self, node: NodeId, effect: AuditorEffect) {
         match effect {
             AuditorEffect::Meta { id, request } => {
-                let (response, _) = self.store.apply(&request);
+                let (response, events) = self.store.apply(&request);
+                for event in events {
+                    self.view.apply(&event.key, event.revision, event.value.as_deref());
+                }
                 self.step(node, |auditor, now, view, fx| auditor.handle_meta(now, id, response, view, fx));
             }
             AuditorEffect::Bookie { to, request } => {

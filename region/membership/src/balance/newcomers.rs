@@ -1,4 +1,6 @@
-//! Gives a broker that has just come up its share of the bundles at once, since it was probably started to relieve the others.
+//! Gives a broker that has just come up its share of the bundles quickly, since it was probably started to relieve the others.
+//!
+//! It gets one bundle first, and then at most doubles them with each tick. So a fault that only shows in use affects few topics.
 
 use super::{NodeUsage, WARM_PERCENT};
 use crate::view::Chooser;
@@ -24,13 +26,15 @@ pub(super) struct Newcomers(BTreeMap<NodeId, Mono>);
 struct Shard<'a> {
     usage: NodeUsage,
     bundles: Vec<(&'a BundleId, u64)>,
+    /// How many more bundles it may get in this tick, if it is new.
+    intake: usize,
 }
 
 impl Newcomers {
     /// Returns whether a broker has come up.
     pub(super) fn update(&mut self, now: Mono, view: &View) -> bool {
         let before = std::mem::take(&mut self.0);
-        let brokers = view.open_nodes().filter(|node| !view.role(*node).stores());
+        let brokers = view.open_nodes().filter(|node| !view.role(*node).stores() && !view.is_unfit_to_serve(*node));
         self.0 = brokers.map(|node| (node, before.get(&node).map_or_else(|| now + NEW_FOR, |until| *until))).collect();
         self.0.keys().any(|node| !before.contains_key(node))
     }
@@ -74,6 +78,9 @@ impl Newcomers {
             taker.count = chooser.weight_of(taker.node);
             taker.units += units;
             moves.extend(view.move_bundle(bundle, taker.node));
+
+            shards[to].intake -= 1;
+            takers.retain(|taker| shards[*taker].intake > 0);
         }
         for until in self.0.values_mut().filter(|until| now < **until) {
             *until = if moves.is_empty() { now } else { now + NEW_FOR };
@@ -89,7 +96,7 @@ impl<'a> Shard<'a> {
         let own = view
             .bundles()
             .filter(|(bundle, record)| record.node == usage.node && view.served_by(bundle).is_some() && !stays(bundle));
-        Self { usage, bundles: own.map(|(bundle, _)| (bundle, units(bundle))).collect() }
+        Self { usage, bundles: own.map(|(bundle, _)| (bundle, units(bundle))).collect(), intake: usage.count.max(1) }
     }
 
     /// The index of the bundle that best evens out the traffic without making `to` warm, among those that bring the counts closer.

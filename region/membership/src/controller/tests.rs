@@ -1,7 +1,7 @@
 //! Tests of controllers on one store: liveness decisions, and safety with two leaders.
 
-use super::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT, OBSERVED_MIN, TICK};
-use crate::{NodeRecord, OwnerRecord, View};
+use super::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT, OBSERVED_MIN, TICK, UNFIT_MAX};
+use crate::{NodeFaults, NodeRecord, OwnerRecord, View};
 use base::{Effects, Mono, NamespaceName, NodeId, Now, OwnerId, Rng};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use proptest::prelude::{any, prop_assert, proptest};
@@ -143,6 +143,34 @@ fn i1_only_a_leader_declares_nodes_up() {
     world.lead(0, 1);
     world.deliver_all();
     assert_eq!(world.alive(), [1, 2, 3]);
+}
+
+#[test]
+fn i5_a_node_that_cannot_use_the_store_loses_its_bundles_unless_no_node_can() {
+    for (failing, expected) in [(&[3][..], vec![1, 2]), (&[1, 2, 3], vec![])] {
+        let mut world = World::new(3);
+        world.lead(0, 1);
+        world.deliver_all();
+        world.assign_all(6);
+        let faults = NodeFaults { store: true, ..NodeFaults::default() };
+        for node in failing {
+            let value = NodeRecord { incarnation: 1, faults, ..NodeRecord::default() }.encode();
+            world.write(vec![Write::Put { key: keys::node_key(NodeId(*node)), value }]);
+        }
+        world.deliver_all();
+
+        let mut targets_after = |time: Duration| {
+            for _ in 0..time.as_millis() / TICK.as_millis() {
+                [2, 3].into_iter().for_each(|node| world.send(0, ControllerInput::PeerActivity { node: NodeId(node) }));
+                world.tick(TICK);
+                world.deliver_all();
+            }
+            let moves = world.nodes[0].view.bundles().filter_map(|(_, owner)| owner.moving_to);
+            moves.map(|node| node.0).collect::<Vec<_>>()
+        };
+        assert_eq!(targets_after(UNFIT_MAX - TICK), [0; 0]);
+        assert_eq!(targets_after(TICK), expected, "I5");
+    }
 }
 
 #[test]

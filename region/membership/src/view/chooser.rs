@@ -1,7 +1,7 @@
 //! Bundle placement: the node selection shared by assignments, handovers, splits and load balancing.
 //!
-//! Filters in order: nodes that isolation allows; nodes with disk space; nodes furthest from the other namespaces of the
-//! anti-affinity group, by failure domain and then by node; the least loaded. A namespace in a group stays within its share of
+//! Filters in order: nodes that isolation allows; nodes with the keys and the object store; nodes with disk space; nodes furthest
+//! from the other namespaces of the anti-affinity group, by failure domain and then by node; the least loaded. A namespace in a group stays within its share of
 //! domains and nodes, so that later namespaces find theirs free.
 //!
 //! Moving a misplaced bundle leaves it beside fewer bundles of the group's other namespaces, or as many and more of its own
@@ -83,6 +83,7 @@ impl<'a> Chooser<'a> {
     fn best_nodes(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
         let mut nodes = self.view.allowed(namespace);
         let rules = &self.view.rules;
+        keep_least(&mut nodes, |node| self.view.is_unfit_to_serve(node));
         keep_least(&mut nodes, |node| self.view.is_full(node));
         let Some(group) = rules.groups.get(namespace) else { return nodes };
         let at = |counts: Option<&Counts>, node| counts.and_then(|counts| counts.get(&node)).copied().unwrap_or(0);

@@ -126,7 +126,8 @@ impl View {
             |node: NodeId| self.rules.placements.get(&node).and_then(|placement| placement.roles.get(name)).copied();
         let able = self
             .open_brokers()
-            .filter(|node| role(*node) == Some(IsolationRole::Primary) && !self.is_full(*node))
+            .filter(|node| role(*node) == Some(IsolationRole::Primary))
+            .filter(|node| !self.is_full(*node) && !self.is_unfit_to_serve(*node))
             .count();
         let too_few = able < pool.policy.auto_failover_policy.number("min_limit").unwrap_or(1);
         self.open_brokers()

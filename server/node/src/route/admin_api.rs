@@ -24,6 +24,7 @@ impl Node {
             AdminEffect::Job(job) => out.push(Output::Job(job)),
             AdminEffect::Read(job) => out.push(Output::Read(job)),
             AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
+            AdminEffect::Stop => out.push(Output::Stop),
             AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
             AdminEffect::Store { id, request } => out.push(Output::Store { id, request }),
             AdminEffect::Broker { id, command } if self.has_sibling_shards() => {

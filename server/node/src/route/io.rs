@@ -35,6 +35,12 @@ pub enum Input {
     Memory(broker::MemoryBudgets),
     /// Sent to the first shard every [`admin::SAMPLE_INTERVAL`], for the console's charts.
     SampleTraffic,
+    /// Sent to the first shard repeatedly, until it emits [`Output::Stop`] because the region can do without this node.
+    RequestStop,
+    /// The result of a check of the object store, for the first shard.
+    StoreChecked {
+        has_access: bool,
+    },
     /// An event on this node's own connection to another region.
     Lane {
         lane: Lane,
@@ -169,6 +175,8 @@ pub enum Output {
         id: RequestId,
         request: StoreRequest,
     },
+    /// Check the object store again soon; the result is [`Input::StoreChecked`].
+    CheckStore,
     /// Run this off the node's thread.
     Job(api::job::Job),
     Read(api::tenant_view::ReadJob),

@@ -29,6 +29,8 @@ timer_table! {
         /// The same for bookie reads.
         ReadLimiter,
         Auditor,
+        /// The review of what this node lacks.
+        Faults,
         /// An admin command of another shard stops waiting for this shard's view of the metadata.
         ShardCommands,
     }
@@ -71,6 +73,7 @@ impl Node {
             Timer::WriteLimiter => self.limiters.writes.next_deadline(),
             Timer::ReadLimiter => self.limiters.reads.next_deadline(),
             Timer::Auditor => self.auditor.next_deadline(),
+            Timer::Faults => self.faults_deadline(),
             Timer::ShardCommands => self.shards.commands.next_deadline(),
         }
     }
@@ -96,6 +99,7 @@ impl Node {
             Timer::WriteLimiter => self.send_overdue_writes(now, out),
             Timer::ReadLimiter => self.send_overdue_reads(now, out),
             Timer::Auditor => self.with_auditor(|auditor, view, fx| auditor.on_deadline(now, view, fx)),
+            Timer::Faults => self.review_faults(now, out),
             // `finish_step` delivers these commands after every step.
             Timer::ShardCommands => (),
         }

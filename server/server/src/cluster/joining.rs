@@ -331,6 +331,8 @@ pub(crate) async fn take_incarnation(
         membership.identity.store(data).map_err(|error| node_file_error(&error))?;
         record.incarnation = incarnation;
         record.draining = false;
+        record.awaits_stop = false;
+        record.is_replaced = false;
         set_addresses(&mut record);
         let value = record.encode();
         let compare = vec![Compare::Version { key: key.clone(), version }];

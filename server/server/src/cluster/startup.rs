@@ -11,7 +11,7 @@ use crate::data_dir::DataDirState;
 use crate::node_identity::IdentityMismatch;
 use crate::urls::Urls;
 use base::NodeId;
-use membership::NodeRole;
+use membership::{NodeFaults, NodeRole};
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};
 use net::peer::{Hello, PeerConfig, PeerEndpoint};
@@ -233,6 +233,7 @@ impl ClusterStartup {
             record.quic_url = urls.quic_url();
             record.gateways = u8::try_from(config.replication.gateways).ok();
             record.lacks_store = !config.offload.has_store();
+            record.faults = NodeFaults { store: config.offload.has_store(), ..NodeFaults::default() };
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());

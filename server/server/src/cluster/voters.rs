@@ -1,10 +1,10 @@
 //! Raft membership management on the metadata leader: adds learners, promotes them and removes former nodes.
 //!
 //! **Invariants**
-//! - I1  the number of voters is odd and at most [`VOTERS_MAX`]: one more would tolerate no further failure.
+//! - I1  the number of voters is that of [`target_voters`], which is odd: one more would tolerate no further failure.
 //! - I2  only a node that has taken an incarnation becomes a voter, so a disk that may have voted records that.
-//! - I3  a voter that is down stays a voter until its grace period is over and a replacement was promoted. If there are
-//!   too many voters, one that is down is demoted first.
+//! - I3  a voter that is down stays a voter until its grace period is over, or another node has its address, and a replacement was
+//!   promoted. If there are too many voters, one that is down is demoted first.
 //! - I4  a broker stays a learner, and does not count toward the number of voters.
 //!
 //! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
@@ -14,15 +14,13 @@ use super::handler::{list_alive, list_nodes};
 use crate::shard_set::ShardSet;
 use crate::stop;
 use base::NodeId;
-use membership::{NodeRecord, NodeRole};
+use membership::{NodeRecord, NodeRole, target_voters};
 use meta::{MemberChange, MemberError, MetaHandle, MetaRole, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Five voters tolerate two failures, which is enough in practice; more would slow every write.
-const VOTERS_MAX: usize = 5;
 /// The smallest even voter count that is reduced: with two voters, neither can be spared.
 const VOTERS_EVEN: usize = 4;
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
@@ -35,6 +33,8 @@ struct NodeHealth {
     alive: bool,
     /// It has been down for longer than the voter grace period.
     lost: bool,
+    /// It is down, and a live node has its address.
+    has_successor: bool,
     is_broker: bool,
 }
 
@@ -45,12 +45,6 @@ struct Members {
     nodes: BTreeMap<NodeId, NodeHealth>,
     voters: BTreeSet<NodeId>,
     learners: BTreeSet<NodeId>,
-}
-
-/// The number of voters for a region of this many nodes (I1).
-fn target_voters(nodes: usize) -> usize {
-    let most = nodes.min(VOTERS_MAX);
-    if most.is_multiple_of(2) { most.saturating_sub(1) } else { most }
 }
 
 /// Waits until the region has the voters that its number of seed nodes calls for; it is not ready before that.
@@ -86,8 +80,8 @@ impl Members {
         let known = |node: &NodeId| self.nodes.get(node).copied();
         let eligible =
             |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive && !known.is_broker); // I2
-        let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost));
-        let candidates = self.nodes.values().filter(|known| !known.is_broker).count(); // I4
+        let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost || known.has_successor));
+        let candidates = self.nodes.values().filter(|known| !known.is_broker && !known.has_successor).count(); // I4
         let voters = self.voters.len();
         let wanted = target_voters(candidates);
         if voters < wanted || voters == wanted && lost.is_some() {
@@ -183,17 +177,17 @@ async fn read_members(
             brokers::remove(meta, *node, record).await;
         }
     }
-    let known = records.into_iter().map(|(node, record)| {
-        let lost = downs.is_lost(now, node, grace);
-        (
-            node,
-            NodeHealth {
-                started: record.incarnation > 0,
-                alive: alive.contains(&node),
-                lost,
-                is_broker: !record.role.stores(),
-            },
-        )
+    let known = records.iter().map(|(node, record)| {
+        let is_alive = alive.contains(node);
+        let mut live = alive.iter().filter_map(|other| records.get(other));
+        let health = NodeHealth {
+            started: record.incarnation > 0,
+            alive: is_alive,
+            lost: downs.is_lost(now, *node, grace),
+            has_successor: !is_alive && live.any(|other| other.shares_address_with(record)),
+            is_broker: !record.role.stores(),
+        };
+        (*node, health)
     });
     Some(Members { me: meta.status().node, nodes: known.collect(), voters, learners })
 }

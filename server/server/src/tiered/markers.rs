@@ -104,7 +104,7 @@ impl Markers {
     }
 
     /// `None` if the region has never written to the directory.
-    async fn check(&self, bucket: &str) -> Result<Option<Marker>, StoreError> {
+    pub(super) async fn check(&self, bucket: &str) -> Result<Option<Marker>, StoreError> {
         let marker = match self.meta.request(MetaRequest::Get { key: format!("{KEY_PREFIX}{bucket}") }).await {
             MetaResponse::Value(None) => return Ok(None),
             MetaResponse::Value(Some(stored)) => decode(&stored).ok_or_else(|| no_metadata(bucket))?,

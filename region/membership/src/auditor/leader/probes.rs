@@ -12,7 +12,7 @@ use ledger::{RepairError, VersionedMetadata};
 
 impl Leader {
     /// Runs when no queued ledger can be assigned: probes bookies for missing entries until the next scan.
-    pub(super) fn idle(&mut self, now: Now, fx: &mut Effects<AuditorEffect>) {
+    pub(super) fn idle(&mut self, now: Now, view: &View, fx: &mut Effects<AuditorEffect>) {
         // Ledgers of a dead owner are recovered, and then marked unchecked, shortly afterwards.
         let pause = match (self.progressed, self.stats.ledgers) {
             _ if self.assignments.replacements().next().is_some() => PROGRESS_SCAN,
@@ -22,7 +22,7 @@ impl Leader {
         };
         let scan_at = self.scan_at.unwrap_or_else(|| self.next_scan(now, pause));
         if scan_at <= now.mono && !self.single_node {
-            return self.request_page(now, Box::default(), fx); // I8
+            return self.request_page(now, Box::default(), view, fx); // I8
         }
         self.scan_at = Some(scan_at).filter(|at| *at > now.mono);
         if let Some(target) = self.next_target(now) {

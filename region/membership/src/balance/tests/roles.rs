@@ -1,7 +1,7 @@
 //! Placement in a region whose nodes have roles.
 
 use super::{World, bundle};
-use crate::{BalanceEffect, NodeLoad, NodeRecord, NodeRole};
+use crate::{BalanceEffect, NodeFaults, NodeLoad, NodeRecord, NodeRole};
 use base::{Effects, NodeId};
 use meta_api::{MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
@@ -16,7 +16,11 @@ fn join(world: &mut World, nodes: &[u64], role: NodeRole) {
         world.set_alive(*node, true);
     }
     world.balancer.handle_view(world.now, &world.view);
-    (1..=nodes[nodes.len() - 1]).for_each(|node| world.report_load(node));
+    tick(world);
+}
+
+fn tick(world: &mut World) {
+    Vec::from_iter(world.view.live_nodes()).into_iter().for_each(|node| world.report_load(node.0));
     let mut fx = Effects::new();
     world.balancer.on_tick(world.now, NodeLoad::default(), &world.view, &mut fx);
     for effect in fx.take() {
@@ -28,13 +32,35 @@ fn join(world: &mut World, nodes: &[u64], role: NodeRole) {
 }
 
 #[test]
-fn new_brokers_get_their_share_of_bundles_and_traffic_in_one_tick() {
+fn new_brokers_double_their_bundles_with_each_tick_until_they_have_their_share_of_the_traffic() {
     let loads = [0, 0, 0, 0, 0, 0, 900, 900, 900, 900, 900, 900];
     let mut world = World::new(&[&loads, &loads]);
     join(&mut world, &[3], NodeRole::Broker);
+    for count in [1, 2, 4] {
+        assert_eq!(world.counts(3)[2], count);
+        tick(&mut world);
+    }
     assert_eq!((world.counts(3), world.units(3), world.moves.len()), (vec![8; 3], 3_600, 8));
     join(&mut world, &[4, 5, 6], NodeRole::Broker);
+    (0..2).for_each(|_| tick(&mut world));
     assert_eq!(world.counts(6), [4; 6]);
+}
+
+#[test]
+fn a_new_broker_gets_its_share_only_once_it_can_use_the_store() {
+    let mut world = World::new(&[&[0; 4]]);
+    let faults = NodeFaults { store: true, ..NodeFaults::default() };
+    let value = NodeRecord { incarnation: 1, role: NodeRole::Broker, faults, ..NodeRecord::default() }.encode();
+    let writes = vec![Write::Put { key: keys::node_key(NodeId(2)), value }];
+    world.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+    world.set_alive(2, true);
+    world.balancer.handle_view(world.now, &world.view);
+    world.rounds(20);
+    assert_eq!(world.moves, []);
+
+    join(&mut world, &[2], NodeRole::Broker);
+    tick(&mut world);
+    assert_eq!(world.counts(2), [2, 2]);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const UP: NodeHealth = NodeHealth { started: true, alive: true, lost: false, is_broker: false };
+const UP: NodeHealth = NodeHealth { started: true, alive: true, lost: false, has_successor: false, is_broker: false };
 const DOWN: NodeHealth = NodeHealth { alive: false, ..UP };
 const LOST: NodeHealth = NodeHealth { alive: false, lost: true, ..UP };
 
@@ -91,4 +91,16 @@ fn i4_brokers_neither_vote_nor_raise_the_number_of_voters() {
     let broker = NodeHealth { is_broker: true, ..UP };
     assert_eq!(next(&[(1, UP), (2, UP), (3, LOST), (4, broker)], &[1, 2, 3], &[4]), None);
     assert_eq!(next(&[(1, UP), (2, UP), (3, UP), (4, UP), (5, broker)], &[1, 2, 3], &[4, 5]), None);
+}
+
+#[test]
+fn i3_a_successor_takes_the_vote_of_its_predecessor_without_a_grace_period() {
+    let replaced = NodeHealth { has_successor: true, ..DOWN };
+    let nodes = [(1, UP), (2, UP), (3, replaced), (4, UP)];
+    assert_eq!(next(&nodes, &[1, 2, 3], &[4]), Some(MemberChange::Promote(NodeId(4))));
+    assert_eq!(next(&nodes, &[1, 2, 3, 4], &[]), Some(MemberChange::Demote(NodeId(3))));
+    assert_eq!(next(&nodes, &[1, 2, 4], &[3]), None);
+
+    let with_spare = [(1, UP), (2, UP), (3, replaced), (4, UP), (5, UP)];
+    assert_eq!(next(&with_spare, &[1, 2, 4], &[3, 5]), None, "four nodes remain, which need three voters");
 }

@@ -23,6 +23,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "zone_reads" "" (flag config.node.zone_reads)
     /// How long a Raft voter may be down before another node replaces it.
     "node" "voter_grace_seconds" "" (number config.node.voter_grace_s)
+    /// How long the node keeps serving after SIGTERM while its region [cannot do without
+    /// it](docs/guides/cluster.md#restart-a-node). With 0 it stops at once.
+    "node" "stop_wait_seconds" "meridianStopWaitSeconds" (number config.node.stop_wait_s)
     /// How long a node may be down before its entries are re-replicated.
     "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" (number config.node.lost_after_s)
     /// Re-replication rate limit for the whole region. With 0, the rate follows spare capacity.
