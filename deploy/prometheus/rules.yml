@@ -21,6 +21,24 @@ groups:
           summary: 'Unreachable nodes in region {{ $labels.cluster }}: {{ $value }}'
           remedy: >-
             `meridian admin cluster status` names them. Start each one, or remove it with `meridian admin cluster remove-node NODE`.
+      - alert: MeridianNodeNotReady
+        expr: meridian_node_ready == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} is not ready'
+          remedy: >-
+            Run `meridian doctor --running`, which gives the cause. A replacement is not ready until it has copied its entries.
+      - alert: MeridianShutdownWaiting
+        expr: meridian_node_awaits_stop == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} was asked to stop, and its region cannot do without it'
+          remedy: >-
+            Its log and `meridian admin cluster can-stop NODE` give the reason. Start or replace the node that is down.
       - alert: MeridianNotScraped
         expr: absent(up{job="broker"})
         for: 5m

@@ -41,6 +41,30 @@ tests:
               summary: 'Unreachable nodes in region east: 1'
               remedy: '`meridian admin cluster status` names them. Start each one, or remove it with `meridian admin cluster remove-node NODE`.'
 
+  - name: a node that is not ready, and one that waits to stop
+    interval: 1m
+    input_series:
+      - {series: 'meridian_node_ready{cluster="east", instance="a"}', values: 1 0x20}
+      - {series: 'meridian_node_ready{cluster="east", instance="b"}', values: 1 0x5 1x15}
+      - {series: 'meridian_node_awaits_stop{cluster="east", instance="b"}', values: 0 1x20}
+    alert_rule_test:
+      - {alertname: MeridianNodeNotReady, eval_time: 15m}
+      - alertname: MeridianNodeNotReady
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, instance: a}
+            exp_annotations:
+              summary: Node a is not ready
+              remedy: Run `meridian doctor --running`, which gives the cause. A replacement is not ready until it has copied its entries.
+      - {alertname: MeridianShutdownWaiting, eval_time: 15m}
+      - alertname: MeridianShutdownWaiting
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, instance: b}
+            exp_annotations:
+              summary: Node b was asked to stop, and its region cannot do without it
+              remedy: Its log and `meridian admin cluster can-stop NODE` give the reason. Start or replace the node that is down.
+
   - name: a scrape job with the wrong name
     interval: 1m
     input_series:

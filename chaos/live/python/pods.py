@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from cluster import Node
-from region import BINARY
+from region import BINARY, until
 
 APART = ["unshare", "--map-root-user", "--mount", "--net"]
 INSIDE = "MERIDIAN_TEST_APART"
@@ -86,6 +86,7 @@ class Pod(Node):
         token, self.token = self.token, None
         for kind in ("startup", "liveness", "readiness"):
             probe = self.container[f"{kind}Probe"]["httpGet"]
-            assert probe["port"] == "http" and self.ask("GET", probe["path"])[0] == 200, probe
+            assert probe["port"] == "http", probe
+            until(f"the {kind} probe passes", lambda path=probe["path"]: self.ask("GET", path)[0] == 200)
         assert self.ask("GET", "/metrics")[0] == 200
         self.token = token

@@ -21,6 +21,9 @@ meridian:
   metadataVolume:
     size: ""
     storageClassName:
+  # How long a pod that is evicted, upgraded or deleted keeps serving while the region would lose its majority or too many replicas
+  # without it. This is added to broker.gracePeriod. With 0, a pod stops at once.
+  stopWaitSeconds: 604800
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
   # For clients outside the Kubernetes cluster: a bootstrap Service, and one Service per pod: Pulsar from 7000 and Kafka from 7200
@@ -166,7 +169,7 @@ broker:
     behavior: {}
   updateStrategy:
     type: RollingUpdate
-  # Time for a restarted node to get the copies that it missed, before the next one is restarted.
+  # Time for a fault of a new pod to show, before the next one is restarted.
   minReadySeconds: 30
   restartPodsOnConfigMapChange: true
   gracePeriod: 30

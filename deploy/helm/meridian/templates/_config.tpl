@@ -100,6 +100,8 @@ openid_{{ trimPrefix "openID" $key | trimSuffix "Path" | snakecase }}: {{ toJson
 {{- end }}
 {{- if $auth.authentication.openid.enabled }}{{ $_ := merge $all (omit $auth.authentication.openid "enabled") }}{{ end }}
 {{- end }}
+{{- /* An older image ignores an unknown key here, and would refuse it in the TOML file. */}}
+{{- with int .Values.meridian.stopWaitSeconds }}{{ $_ := set $all "meridianStopWaitSeconds" . }}{{ end }}
 {{- range $key, $value := omit .Values.broker.configData "PULSAR_MEM" "PULSAR_GC" "PULSAR_EXTRA_OPTS" }}
 {{- $_ := set $all (trimPrefix "PULSAR_PREFIX_" $key) $value }}
 {{- end }}

@@ -36,7 +36,9 @@ spec:
       {{- end }}
       annotations: {{- toYaml $annotations | nindent 8 }}
     spec:
-      terminationGracePeriodSeconds: {{ int $broker.gracePeriod }}
+      {{- /* A witness and a broker without volumes never wait for the region. */}}
+      {{- $waits := not (or $witness (include "meridian.stateless" .)) }}
+      terminationGracePeriodSeconds: {{ add (int $broker.gracePeriod) (ternary (int .Values.meridian.stopWaitSeconds) 0 $waits) }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "meridian.podSecurity" . | nindent 8 }}
@@ -99,7 +101,8 @@ spec:
             {{- end }}
             {{- end }}
             - {name: quic, containerPort: {{ int $broker.ports.quic }}, protocol: UDP}
-          {{- range $kind, $path := dict "startup" "/readyz" "liveness" "/livez" "readiness" "/readyz" }}
+          {{- /* A replacement is not ready while it copies its entries, and must not be restarted for that. */}}
+          {{- range $kind, $path := dict "startup" "/livez" "liveness" "/livez" "readiness" "/readyz" }}
           {{- $probe := get $broker.probe $kind }}
           {{- if $probe.enabled }}
           {{ $kind }}Probe:
