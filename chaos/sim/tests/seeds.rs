@@ -389,6 +389,11 @@ fn a_confirmed_cancellation_survives_its_region_and_a_redirected_publish_counts_
 }
 
 #[test]
+fn the_last_message_stays_visible_when_a_primary_is_lost_just_after_an_abort() {
+    assert_passes(Kind::System.pinned_options(1799, &Pins::default()), "system");
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

@@ -118,6 +118,8 @@ pub enum LogSignal {
     Stored(Pass, Position),
     /// To the topic.
     Complete(Pass),
+    /// To the topic, in reply to `Resolve`: the transaction is open, or its commit is under way.
+    NotAborted,
 }
 
 impl LogSignal {
@@ -141,7 +143,7 @@ impl LogSignal {
             Self::Delegated(from, ..) => Some(Self::Reply(*from, DelegatedReply::Decided(Outcome::Abort))),
             Self::Await(pass) => Some(Self::Complete(*pass)),
             Self::Parts(pass, last, _) => Some(Self::Stored(*pass, *last)),
-            Self::Prepared(_) | Self::Reply(..) | Self::Stored(..) | Self::Complete(_) => None,
+            Self::Prepared(_) | Self::Reply(..) | Self::Stored(..) | Self::Complete(_) | Self::NotAborted => None,
         }
     }
 }

@@ -4,6 +4,7 @@ mod delays;
 mod offset_gaps;
 mod rebuilds;
 mod resignations;
+mod transactions;
 mod verdicts;
 
 use super::primary::namespace;

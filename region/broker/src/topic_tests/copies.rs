@@ -6,7 +6,7 @@ pub(super) mod delays;
 mod levels;
 mod rejoin;
 mod restricted;
-mod transactions;
+pub(super) mod transactions;
 mod unprotected;
 
 use super::mirror::run;

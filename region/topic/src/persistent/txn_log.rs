@@ -6,7 +6,7 @@ use crate::transactions::recovery::{Recovery, unrecovered_failover};
 use crate::transactions::redo::RedoRecords;
 use crate::{Topic, TopicEnv};
 use api::commit_log::CommitSignal;
-use api::txn::{Signal, TxnMessage};
+use api::txn::{Outcome, Signal, TxnMessage};
 use api::txn_log::{LogSignal, Pass};
 use base::TxnId;
 
@@ -39,8 +39,15 @@ impl Topic {
             return self.coordinator.handle(CoordinatorInput::Message(message), env);
         }
 
-        // The sender repeats its message, to this region or to the next primary.
         let log = &mut self.path.log;
+        if matches!(&message.signal, Signal::Log(signal) if **signal == LogSignal::NotAborted) {
+            return self.transactions.recovery().handle_not_aborted(message.txn);
+        }
+        if message.signal == Signal::End(Outcome::Abort) && log.is_recovering() {
+            return self.transactions.recovery().handle_aborted(message.txn, log);
+        }
+
+        // The sender repeats its message, to this region or to the next primary.
         // A switchover waits for the transactions from before the conversion, because no other region could end them.
         let is_earlier = message.log.is_none() && log.is_copy_primary();
         if log.copy_role().is_some() && (log.awaits_commits() || !(is_earlier || log.may_change(env.core))) {
@@ -73,7 +80,11 @@ impl Topic {
             }
             LogSignal::Complete(pass @ Pass::Late(_)) => self.rejoin.or_default().handle_complete(&from, pass),
             LogSignal::Complete(pass) => self.transactions.recovery().handle_complete(&from, pass),
-            LogSignal::Prepare | LogSignal::Prepared(_) | LogSignal::Delegated(..) | LogSignal::Reply(..) => (),
+            LogSignal::Prepare
+            | LogSignal::Prepared(_)
+            | LogSignal::Delegated(..)
+            | LogSignal::Reply(..)
+            | LogSignal::NotAborted => (),
         }
     }
 

@@ -1,22 +1,24 @@
 //! A topic's transactions after a failover (ADR 0065): its transaction logs redo their commits, and it aborts the rest.
 //!
-//! **States**  Redoing (until every log is complete) → Aborting → done.
+//! **States**  Redoing (until every log is complete) → Aborting (until the log has answered for each transaction that stays
+//! open) → done.
 //!
 //! **Invariants**
 //! - I1  until it is done, the topic delivers nothing to subscriptions, gives no offsets to groups, takes no other message of a
 //!   coordinator, and sends its standbys no progress.
 //! - I2  a log hears that parts are stored only when their transactions have durably ended.
 //! - I3  the last write marks the failover as recovered. Until that is durable, each new owner and each new primary begins again.
+//! - I4  it is not done while a transaction that its log has aborted hides entries. The old primary may have shown them.
 //!
-//! **Tests**  `region/broker/src/topic_tests/copies/transactions.rs`.
+//! **Tests**  `region/broker/src/topic_tests/copies/transactions.rs` and `region/broker/src/topic_tests/auto_failover/transactions.rs`.
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::group_host::GroupHost;
 use crate::log::TopicLog;
-use api::txn::{Outcome, TxnMessage};
+use api::txn::{Outcome, Signal, TxnMessage};
 use api::txn_log::{self, Committed, LogSignal, Pass};
-use base::{Mono, NamespaceName, Position, Tenure, TopicName, TxnId};
+use base::{Mono, NamespaceName, Position, Tenure, TopicName, TxnId, earliest};
 use context::BrokerContext;
 use context::outbox::TopicEvent;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +27,7 @@ use std::time::Duration;
 /// Every topic of a namespace asks, so the pauses grow.
 const ASK_INTERVAL_MIN: Duration = Duration::from_millis(20);
 const ASK_INTERVAL_MAX: Duration = Duration::from_secs(1);
+const RESOLVE_INTERVAL: Duration = Duration::from_millis(100);
 /// A longer wait is logged.
 const STALL_TIME: Duration = Duration::from_secs(30);
 
@@ -41,9 +44,8 @@ pub(crate) struct AwaitedLogs {
 impl AwaitedLogs {
     pub(crate) fn new(pass: Pass, log: &TopicLog, now: Mono, core: &BrokerContext) -> Self {
         let used = txn::participant::other_logs(log.ledger()).chain([log.name().namespace().clone()]);
-        let exists =
-            |namespace: &NamespaceName| txn_log::topic(namespace).is_some_and(|log| core.directory.has_topic(&log));
-        Self { pass, logs: used.filter(exists).collect(), since: now, ask_at: now, is_reported: false }
+        let logs = used.filter(|namespace| has_txn_log(namespace, core)).collect();
+        Self { pass, logs, since: now, ask_at: now, is_reported: false }
     }
 
     pub(crate) fn is_done(&self) -> bool {
@@ -93,6 +95,9 @@ struct State {
     awaited: AwaitedLogs,
     batches: BTreeMap<NamespaceName, Batch>,
     is_aborting: bool,
+    /// The transactions that stay open unless their log has aborted them (I4).
+    unresolved: BTreeSet<TxnId>,
+    resolve_at: Mono,
 }
 
 #[derive(Debug, Default)]
@@ -114,11 +119,33 @@ impl Recovery {
         path.log.set_awaits_commits(true); // I1
         path.apply_primary(env);
         let awaited = AwaitedLogs::new(Pass::Redo(failover), &path.log, env.now.mono, env.core);
-        Self(Some(Box::new(State { failover, is_lossy, awaited, batches: BTreeMap::new(), is_aborting: false })))
+        let state = State {
+            failover,
+            is_lossy,
+            awaited,
+            batches: BTreeMap::new(),
+            is_aborting: false,
+            unresolved: BTreeSet::new(),
+            resolve_at: env.now.mono,
+        };
+        Self(Some(Box::new(state)))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.0.as_ref()?.awaited.next_deadline()
+        let state = self.0.as_ref()?;
+        earliest(state.awaited.next_deadline(), state.unresolved.first().map(|_| state.resolve_at))
+    }
+
+    pub(crate) fn handle_not_aborted(&mut self, txn: TxnId) {
+        if let Some(state) = &mut self.0 {
+            state.unresolved.remove(&txn);
+        }
+    }
+
+    pub(crate) fn handle_aborted(&mut self, txn: TxnId, log: &mut TopicLog) {
+        if self.0.as_mut().is_some_and(|state| state.unresolved.remove(&txn)) {
+            log.participant().end(txn, Outcome::Abort);
+        }
     }
 
     pub(crate) fn handle_complete(&mut self, from: &NamespaceName, pass: Pass) {
@@ -182,6 +209,10 @@ impl Recovery {
         if !std::mem::replace(&mut state.is_aborting, true) {
             state.abort_rest(log, groups, env);
         }
+        if !state.unresolved.is_empty() {
+            state.resolve_if_due(log, env); // I4
+            return true;
+        }
         if !is_settled(log, groups) {
             return true;
         }
@@ -194,7 +225,7 @@ impl Recovery {
 }
 
 impl State {
-    fn abort_rest(&self, log: &mut TopicLog, groups: &mut GroupHost, env: &TopicEnv<'_>) {
+    fn abort_rest(&mut self, log: &mut TopicLog, groups: &mut GroupHost, env: &TopicEnv<'_>) {
         // The log of the groups may be ahead of its progress, which then lacks the registration of pending offsets.
         let mut aborted: BTreeSet<TxnId> = groups.pending_txns().into_iter().collect();
         if let Some(txns) = log.txns().as_used() {
@@ -202,12 +233,26 @@ impl State {
                 true => aborted.extend(txns.open()),
                 false => aborted.extend(txns.unable_to_continue(log.name().namespace())),
             }
+            if has_txn_log(log.name().namespace(), env.core) {
+                self.unresolved = txns.open().filter(|txn| !aborted.contains(txn) && txns.has_entries(*txn)).collect();
+            }
             log.finish_redo();
         }
         for txn in aborted {
             end(txn, Outcome::Abort, log, groups, env);
         }
     }
+
+    fn resolve_if_due(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if self.resolve_at <= env.now.mono {
+            self.resolve_at = env.now.mono + RESOLVE_INTERVAL;
+            self.unresolved.iter().for_each(|txn| super::send(*txn, Signal::Resolve, log, env));
+        }
+    }
+}
+
+fn has_txn_log(namespace: &NamespaceName, core: &BrokerContext) -> bool {
+    txn_log::topic(namespace).is_some_and(|log| core.directory.has_topic(&log))
 }
 
 fn is_settled(log: &TopicLog, groups: &GroupHost) -> bool {

@@ -9,7 +9,7 @@ use api::commit_log::CommitSignal;
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Outcome, Registration, Signal, TxnInfo, TxnMessage, TxnStatus};
-use api::txn_log::{DelegatedReply, DelegatedRequest};
+use api::txn_log::{DelegatedReply, DelegatedRequest, LogSignal};
 use base::{Mono, NamespaceName, Now, TopicName, TxnId, earliest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -299,7 +299,12 @@ impl Transaction {
     }
 
     /// Repeats the decision for a topic that lacks it. Any other topic asks again, and is answered after the transaction has finished.
+    ///
+    /// A transaction log also says that it has not aborted the transaction, because a topic waits for that after a failover.
     pub(super) fn handle_resolve(&self, topic: TopicName, fx: &mut Vec<Effect>) {
+        if self.in_log.is_some() && self.header.outcome != Some(Outcome::Abort) {
+            fx.push(self.send(topic.clone(), LogSignal::NotAborted.into()));
+        }
         if let (Some(ending), Some(outcome)) = (&self.ending, self.header.outcome)
             && ending.contains(&topic)
         {

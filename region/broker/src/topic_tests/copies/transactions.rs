@@ -34,7 +34,7 @@ pub(super) fn process(regions: &mut Regions, input: u64, result: &str) -> Txn {
     txn
 }
 
-pub(super) fn is_progress(frame: &RegionFrame) -> bool {
+pub(in crate::topic_tests) fn is_progress(frame: &RegionFrame) -> bool {
     matches!(frame, RegionFrame::AckSync { payload, .. } if Chunk::decode(payload).is_some())
 }
 
