@@ -7,6 +7,8 @@ use std::time::Duration;
 const ISSUER_RETRY: Duration = Duration::from_secs(5);
 /// Retry delay for a throttled password check.
 const PASSWORD_RETRY: Duration = Duration::from_secs(1);
+/// Retry delay for a user whom the region has yet to copy.
+const USERS_RETRY: Duration = Duration::from_secs(5);
 
 /// Why credentials were rejected. Messages name the object, the rule and the remedy, and never contain the credential.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -62,6 +64,12 @@ pub enum AuthError {
         "the secret of user {role} has expired or was replaced: use its newest one, or get one with `meridian user rotate`"
     )]
     SecretExpired { role: String },
+    /// The credentials may be right.
+    #[error(
+        "this region has started on old or empty disks, and may still lack users of tenant {tenant}: connect to another region, \
+         or try again when `meridian doctor` reports that this one has caught up"
+    )]
+    UsersLost { tenant: String },
     /// The password was not checked, so this says nothing about it.
     #[error(
         "too many passwords are being tried: the server spends at most a tenth of its time on checking them; try again in a \
@@ -77,11 +85,12 @@ pub enum AuthError {
 }
 
 impl AuthError {
-    /// Wrong credentials are final; missing issuer keys and throttled password checks are retryable.
+    /// Wrong credentials are final; missing issuer keys, lost users and throttled password checks are retryable.
     pub fn class(&self) -> ErrorClass {
         match self {
             Self::KeysNeeded { .. } | Self::NoIssuerKeys { .. } => ErrorClass::Retry { after: ISSUER_RETRY },
             Self::PasswordThrottled => ErrorClass::Retry { after: PASSWORD_RETRY },
+            Self::UsersLost { .. } => ErrorClass::Retry { after: USERS_RETRY },
             _ => ErrorClass::Reject,
         }
     }

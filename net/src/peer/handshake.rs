@@ -179,7 +179,8 @@ pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), St
     let remedy = match own.node {
         None => STILL_JOINING.to_owned(),
         Some(_) => format!(
-            "correct the address in the record of node {node}, or if it is gone for good: meridian admin cluster remove-node {node}"
+            "correct the address in the record of node {node}, unless this node is replacing it, which needs no command. If it is \
+             gone for good: meridian admin cluster remove-node {node}"
         ),
     };
     Err(format!("node {node} was dialled and {} answered: {remedy}", describe(own)))

@@ -20,7 +20,7 @@ use crate::frame::{Header, LENGTH_BYTES, OWN_BUFFER_BYTES, Request, Response};
 use crate::login::{Login, MECHANISMS, Mechanism, SaslStep};
 use crate::scope::Scope;
 use crate::task::{AdminReply, Effect, Output, Reply};
-use api::event::ClientEvent;
+use api::event::{ClientEvent, ErrorCode};
 use api::request::ClientRequest;
 use auth::{ScramFirst, ScramVerifiers};
 use base::{Mono, earliest};
@@ -183,9 +183,14 @@ impl Session {
                 let reply = *reply;
                 self.send_challenge(first, verifiers, reply);
             }
-            (Phase::Authenticating(login), ClientEvent::ConnectionError { text, .. }) => {
+            (Phase::Authenticating(login), ClientEvent::ConnectionError { code, text }) => {
+                // Java's client never retries after `SaslAuthenticationFailed`, not even with another broker.
+                let code = match code {
+                    ErrorCode::NotReady => Code::BrokerNotAvailable,
+                    _ => Code::SaslAuthenticationFailed,
+                };
                 let reply = login.reply;
-                self.answer_login(reply, Err(text));
+                self.send_login_response(reply, Err(Error::new(code, text)));
             }
             (Phase::AwaitingVerifiers(_, reply), ClientEvent::ConnectionError { text, .. }) => {
                 let reply = *reply;
@@ -475,9 +480,13 @@ impl Session {
 
     /// A success has the next SASL message and, at the end, the lifetime of the credentials.
     fn answer_login(&mut self, reply: LoginReply, outcome: Result<(String, Option<Duration>), String>) {
-        let (message, lifetime) = outcome.clone().unwrap_or_default();
+        self.send_login_response(reply, outcome.map_err(|text| Error::new(Code::SaslAuthenticationFailed, text)));
+    }
+
+    fn send_login_response(&mut self, reply: LoginReply, outcome: Result<(String, Option<Duration>), Error>) {
+        let (message, lifetime) = outcome.as_ref().ok().cloned().unwrap_or_default();
         let message = Bytes::from(message);
-        let outcome = outcome.map(drop).map_err(|text| Error::new(Code::SaslAuthenticationFailed, text));
+        let outcome = outcome.map(drop);
         match reply {
             LoginReply::Framed(header) => {
                 let (code, text) = errors::fields(&outcome);

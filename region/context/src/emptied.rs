@@ -32,6 +32,19 @@ impl BrokerContext {
         is_lost.then(|| Routing::Emptied.reason(namespace, true))
     }
 
+    /// Like [`Self::lost_topics_reason`], but also while this region is copying the namespace from its new primary.
+    pub fn missing_data_reason(&self, namespace: &NamespaceName) -> Option<String> {
+        if !self.emptied.contains(namespace) || self.is_from_bucket(namespace) {
+            return None;
+        }
+        match self.consumer_routing(namespace) {
+            Routing::Remote(primary) => Some(format!(
+                "this region has started on old or empty disks, and is still copying namespace {namespace}: ask region {primary}"
+            )),
+            _ => self.lost_topics_reason(namespace),
+        }
+    }
+
     /// Whether a record that is newer than the stored one shows that this region is the primary, and has lost its own writes.
     pub fn has_lost_record(&self, namespace: &NamespaceName, newer: &PrimaryRecord) -> bool {
         let own = Some(&self.options.region_name);

@@ -6,6 +6,7 @@ use auth::{
     AuthError, PasswordChecker, Principal, ScramHash, ScramVerifiers, SecretGenerator, SecretHashes, UserLogin,
     UserName,
 };
+use base::TenantName;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use tenancy::UserSecret;
@@ -43,12 +44,58 @@ impl UserLogins {
     }
 }
 
+/// The name and the password of `basic` credentials.
+fn split_password(data: &[u8]) -> (&str, &str) {
+    std::str::from_utf8(data).ok().and_then(|text| text.split_once(':')).unwrap_or_default()
+}
+
+/// A name without a tenant is in `public`, like a virtual host.
+fn possible_users(name: &str) -> impl Iterator<Item = UserName> {
+    UserName::splits(name)
+        .chain(TenantName::parse("public").ok().map(|tenant| (tenant, name)))
+        .filter_map(|(tenant, name)| UserName::escaped(tenant, name).ok())
+}
+
 impl BrokerContext {
     /// Takes the arguments of [`auth::Authenticator::authenticate`].
     ///
     /// # Errors
     /// [`AuthError`] with the violated rule.
     pub fn authenticate(
+        &self,
+        method: &str,
+        data: &[u8],
+        certificate: Option<&str>,
+        peer: &str,
+        wall_ms: u64,
+    ) -> Result<Principal, AuthError> {
+        let error = match self.check_credentials(method, data, certificate, peer, wall_ms) {
+            Ok(principal) => return Ok(principal),
+            Err(error) => error,
+        };
+        let may_be_lost =
+            matches!(error, AuthError::WrongSecret | AuthError::WrongPassword | AuthError::UnknownMethod { .. });
+        // Clients give up after a rejection, instead of trying their other regions.
+        match may_be_lost.then(|| self.lost_tenant_of(method, data)).flatten() {
+            Some(tenant) => Err(AuthError::UsersLost { tenant: tenant.to_string() }),
+            None => Err(error),
+        }
+    }
+
+    /// The tenant whose user these credentials name, if this region has lost it.
+    fn lost_tenant_of(&self, method: &str, data: &[u8]) -> Option<TenantName> {
+        self.user_logins.as_ref()?;
+        let tenants: Vec<TenantName> = match UserLogin::parse(method, data) {
+            Some(login) => vec![login.user.tenant().clone()],
+            None if method == "basic" => {
+                possible_users(split_password(data).0).map(|user| user.tenant().clone()).collect()
+            }
+            None => return None,
+        };
+        tenants.into_iter().find(|tenant| self.has_lost_tenant(tenant))
+    }
+
+    fn check_credentials(
         &self,
         method: &str,
         data: &[u8],
@@ -76,7 +123,7 @@ impl BrokerContext {
         }
     }
 
-    /// A name in the password file is never a tenant's user. A name without a tenant is in `public`, like a virtual host.
+    /// A name in the password file is never a tenant's user.
     fn authenticate_password(
         &self,
         logins: &UserLogins,
@@ -84,14 +131,11 @@ impl BrokerContext {
         peer: &str,
         wall_ms: u64,
     ) -> Result<Principal, AuthError> {
-        let (name, password) = std::str::from_utf8(data).ok().and_then(|text| text.split_once(':')).unwrap_or_default();
+        let (name, password) = split_password(data);
         let file = self.authenticator.password_users();
         let mut has_password = false;
         // A name with dots can be that of users in several tenants, and none of them may lock out another.
-        let users = UserName::splits(name)
-            .chain(base::TenantName::parse("public").ok().map(|tenant| (tenant, name)))
-            .filter_map(|(tenant, name)| UserName::escaped(tenant, name).ok())
-            .filter(|_| file.is_none_or(|file| !file.contains(name)));
+        let users = possible_users(name).filter(|_| file.is_none_or(|file| !file.contains(name)));
         for user in users {
             for secret in self.directory.users().secrets(&user).filter(|secret| secret.is_valid(wall_ms)) {
                 let Some(stored) = secret.hashes.password() else { continue };

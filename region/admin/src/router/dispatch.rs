@@ -133,12 +133,21 @@ pub(crate) fn dispatch(
 
 /// A 404 would tell the client that its topic, message or key does not exist, although another region may have it (I3).
 fn lost_data_error(context: &Context<'_>, call: &Call) -> Option<ApiError> {
-    let names_data = ["topic", "group", "subject"].iter().any(|name| call.params.contains_key(name));
-    if context.core.emptied.is_empty() || !names_data {
+    if context.core.emptied.is_empty() {
         return None;
     }
-    let reason = context.core.lost_topics_reason(&call.namespace().ok()?)?;
-    Some(ApiError::new(503, reason))
+    let names_data = ["domain", "topic", "group", "subject"].iter().any(|name| call.params.contains_key(name));
+    let lists_data = ["/topics", "/groups", "/subjects"].iter().any(|end| call.pattern.ends_with(end));
+    if !names_data && !lists_data {
+        return None;
+    }
+    let namespace = call.namespace().ok()?;
+    // The geo commands ask a standby what it lacks.
+    let reason = match call.pattern.contains("meridian/geo/") {
+        true => context.core.lost_topics_reason(&namespace),
+        false => context.core.missing_data_reason(&namespace),
+    };
+    reason.map(|reason| ApiError::new(503, reason))
 }
 
 /// A wrong `Authorization` header is rejected, so that a scraper with an expired token fails visibly.

@@ -244,15 +244,17 @@ fn an_emptied_region_becomes_the_primary_only_after_a_super_user_has_started_it_
 }
 
 #[test]
-fn no_route_of_an_emptied_primary_reports_a_topic_group_or_subject_as_missing() {
+fn no_route_of_an_emptied_region_reports_a_topic_group_or_subject_as_missing() {
     let names_data = |pattern: &str| {
-        pattern.contains(":namespace") && [":topic", ":group", ":subject"].iter().any(|name| pattern.contains(name))
+        pattern.contains(":namespace")
+            && [":domain", ":topic", ":group", ":subject"].iter().any(|name| pattern.contains(name))
     };
-    for has_namespace in [true, false] {
+    for (primary, has_namespace) in [("east", true), ("east", false), ("west", true)] {
         let mut replaced = 0;
-        for route in crate::router::routes::all().filter(|route| names_data(route.pattern)) {
+        let routes = crate::router::routes::all().filter(|route| names_data(route.pattern));
+        for route in routes.filter(|route| primary == "east" || !route.pattern.contains("meridian/geo/")) {
             let mut fixture = with_west(Fixture::seeded());
-            protect(&mut fixture, "east");
+            protect(&mut fixture, primary);
             mark_emptied(&mut fixture);
             if !has_namespace {
                 fixture.delete(tenancy::keys::namespace_key(&base::NamespaceName::new("acme", "orders").unwrap()));

@@ -1,12 +1,14 @@
 //! Tests of tenants' users: their connections, and their replication between two regions.
 
 use super::mirror::{run, with_primary};
+use super::primary::namespace;
 use super::replicated::{EAST, Regions, WEST, region};
 use crate::fixture::TestBroker;
 use crate::fixture::authn::connect;
 use auth::{SecretGenerator, UserName};
 use std::time::Duration;
 use tenancy::{TenantInfo, USER_TOMBSTONES_MAX, UserRecord, UserSecret, keys};
+use wire::pulsar::ServerError;
 
 fn user(number: usize) -> UserName {
     UserName::of_role(&format!("acme.u{number}")).unwrap()
@@ -42,6 +44,23 @@ fn a_connection_ends_with_the_overlap_of_its_secret_or_with_its_user() {
     assert_eq!(open_after_two_seconds(&mut broker), [false, true]);
     broker.put(keys::user_key(&user(0)), &record.deleted(broker.now.wall_ms));
     assert_eq!(open_after_two_seconds(&mut broker), [false, false]);
+}
+
+#[test]
+fn a_region_that_has_lost_a_tenant_lets_its_users_try_again() {
+    let mut broker = TestBroker::with_auth();
+    let (text, _) = secret(1, broker.now.wall_ms);
+    let logins =
+        [connect("basic", format!("acme.u0:{text}")), connect("basic", "acme.u0:chosen"), connect("token", text)];
+    let errors = |broker: &mut TestBroker| {
+        logins.clone().map(|login| {
+            let conn = broker.try_log_in(login);
+            broker.connect_error(conn).0
+        })
+    };
+    assert_eq!(errors(&mut broker), [ServerError::AuthenticationError; 3]);
+    broker.write(context::emptied::mark(&namespace()));
+    assert_eq!(errors(&mut broker), [ServerError::ServiceNotReady; 3]);
 }
 
 #[test]

@@ -72,11 +72,10 @@ impl MoveBlocker {
                 "take over in {other}, or wait until it has sent the rest; --accept-loss proceeds without those \
                  messages until they arrive"
             ),
-            Self::Unacked { .. } => {
-                "give consumers more time with --pause SECONDS, or add --redeliver: these messages are then \
-                                     redelivered in the new primary region"
-                    .to_owned()
-            }
+            Self::Unacked { .. } => "give consumers more time with --pause SECONDS, or add --redeliver: these messages are then \
+                redelivered in the new primary region. A consumer that publishes before it acknowledges needs --redeliver, \
+                because publishing pauses"
+                .to_owned(),
             Self::Undrained { primary, .. } => {
                 format!(
                     "check the lag with `meridian geo status` in {primary}, and run this again when it has caught up"

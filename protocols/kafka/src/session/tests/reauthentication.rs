@@ -69,3 +69,13 @@ fn a_failed_reauthentication_closes_the_connection() {
         assert!(matches!(send(&mut logged_in(), &request)[..], [Effect::Close(_)]));
     }
 }
+
+#[test]
+fn credentials_that_cannot_be_checked_yet_get_an_error_that_clients_retry() {
+    let mut session = session();
+    send(&mut session, &handshake(1));
+    send(&mut session, &authenticate("acme/orders", "token"));
+    let effects = event(&mut session, ClientEvent::ConnectionError { code: ErrorCode::NotReady, text: String::new() });
+    let [Effect::Write(response), Effect::Close(_)] = &effects[..] else { panic!("{effects:?}") };
+    assert_eq!((&response[8..]).get_i16(), Code::BrokerNotAvailable.code());
+}
