@@ -1,12 +1,13 @@
 //! `meridian geo`: geo-replication status, verification, switchover and failover.
 //!
-//! `protect` sets up standby regions, and `check` asks whether they could take over.
+//! `connect` joins two regions, `protect` sets up standby regions, and `check` asks whether they could take over.
 //! `status` asks one region how far the others lag; `verify` compares digests from all of them; `switchover`, `failover` and
 //! `failback` move the primary regions of namespaces, and `set-primary` and `remove-primary` create and remove them. The
 //! work is done in `client::geo`; this module parses the flags and displays the results.
 
 mod auto_failover;
 mod check;
+mod connect;
 mod emptied;
 mod late;
 mod migration;
@@ -28,6 +29,8 @@ use term::format::OutputArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {
+    /// Register two regions in each other, and wait until they are connected
+    Connect(connect::ConnectArgs),
     /// Make standby regions mirror all state of a namespace or a tenant
     Protect(protect::ProtectArgs),
     /// End the protection of a namespace or a tenant; it stays replicated
@@ -76,6 +79,7 @@ struct CommonArgs {
 /// Runs one command.
 pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
     match command {
+        GeoCommand::Connect(args) => connect::run(&args),
         GeoCommand::Protect(args) => protect::protect(&args),
         GeoCommand::Unprotect(args) => protect::unprotect(&args),
         GeoCommand::RemoveRegion(args) => removal::run(&args),

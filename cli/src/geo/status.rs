@@ -158,10 +158,7 @@ async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failur
 fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if survey.regions.is_empty() {
-        lines.push(format!(
-            "region {} has no other region registered: see `meridian admin clusters create`",
-            survey.region
-        ));
+        lines.push(format!("region {} has no other region registered: see `meridian geo connect`", survey.region));
     }
     for (name, remote) in &survey.regions {
         lines.extend(of_region(&survey.region, name, remote, survey.taken_at, skipped));

@@ -276,7 +276,7 @@ impl Regions {
                 return Err(refuse(
                     "everything",
                     reason,
-                    &format!("run `meridian admin clusters create {other}` or `update` there"),
+                    &format!("run `meridian geo connect` for regions {region} and {other}"),
                 ));
             }
         }

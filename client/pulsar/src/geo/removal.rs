@@ -15,13 +15,13 @@ use crate::access::ClientConfig;
 use crate::exit::Failure;
 use crate::geo::auto_failover::{pause_all, resume_all, status};
 use crate::geo::protect::{Regions, refuse, require_success};
-use crate::geo::regions::strings;
+use crate::geo::regions::{send_with_retry, strings};
 use crate::geo::rpc;
 use crate::geo::scope::namespace_path;
 use crate::geo::topology::{self, Primaries};
-use crate::http::encode;
+use crate::http::{HttpClient, encode};
 use crate::notice::Notice;
-use base::{NamespaceName, RegionName};
+use base::{NamespaceName, RegionId, RegionName};
 pub use losses::Losses;
 use parity::{MoveQuery, MoveRequest, pluralize};
 use serde::Serialize;
@@ -183,6 +183,20 @@ async fn share_records(regions: &Regions, targets: &[RegionName], records: &Prim
 
 fn path_of(removed: &RegionName) -> String {
     format!("meridian/geo/regions/{}", encode(removed.as_str()))
+}
+
+/// The regions that were removed from `region`. They come with the plan for any `other` region, except from an older version.
+pub(super) async fn removed_regions(
+    http: &HttpClient,
+    region: &RegionName,
+    other: &RegionName,
+) -> Result<BTreeMap<RegionName, RegionId>, Failure> {
+    let response = send_with_retry(http, "GET", &format!("/admin/v2/{}", path_of(other)), None).await?;
+    if response.status == 404 {
+        return Ok(BTreeMap::new());
+    }
+    let mut plan = require_success(region, &response)?;
+    Ok(serde_json::from_value(plan["removedRegions"].take()).unwrap_or_default())
 }
 
 async fn plan_of(regions: &Regions, region: &RegionName, removed: &RegionName) -> Result<RemovalPlan, Failure> {

@@ -125,7 +125,7 @@ impl Topology {
         let own = &self.regions.own;
         let known = known.join(", ");
         Err(Failure::refused(format!(
-            "region {region} is not registered in region {own}, which has {known}: see `meridian admin clusters create`"
+            "region {region} is not registered in region {own}, which has {known}: see `meridian geo connect`"
         )))
     }
 

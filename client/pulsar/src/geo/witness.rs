@@ -4,14 +4,14 @@ use crate::access::ClientConfig;
 use crate::clock;
 use crate::exit::Failure;
 use crate::geo::auto_failover::{POLL_INTERVAL, VOTERS_PATH, VoterStatus, status};
-use crate::geo::protect::{Regions, refuse, require_success};
+use crate::geo::protect::{Regions, refuse};
 use crate::geo::regions::{client, read, send_with_retry};
-use crate::http::{HttpClient, HttpResponse, encode};
+use crate::geo::registration::{hosts_of, read_record, register};
+use crate::http::{HttpClient, encode};
 use crate::notice::Notice;
 use base::RegionName;
 use net::identity::Trust;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 const CONNECT_TIME: Duration = Duration::from_secs(15);
@@ -59,7 +59,8 @@ pub async fn add(
                 "start it with an empty data directory, and another --name or --region-number",
             ));
         }
-        if let Some(host) = hosts_of(&theirs).intersection(&hosts_of(&record)).next() {
+        let witness_hosts = hosts_of(record["replicatorUrl"].as_str());
+        if let Some(host) = hosts_of(theirs["replicatorUrl"].as_str()).intersection(&witness_hosts).next() {
             Notice::InputWarning(&format!(
                 "the witness and region {region} are both on {host}: if that fails, no majority is left. Run it in a third place"
             )).emit();
@@ -150,33 +151,10 @@ async fn name_of(witness: &HttpClient, location: &str) -> Result<RegionName, Fai
 
 /// The part of a voter's own cluster record that others need to connect to it.
 async fn replicator_of(http: &HttpClient, name: &RegionName) -> Result<Value, Failure> {
-    let own = read(http, &format!("/admin/v2/clusters/{}", encode(name.as_str()))).await?;
+    let own = read_record(http, name).await?;
     Ok(
-        json!({ "replicatorUrl": own["replicatorUrl"], "replicatorTrust": own["replicatorTrust"], "regionNumber": own["regionNumber"] }),
+        json!({ "replicatorUrl": own.replicator_url, "replicatorTrust": own.replicator_trust, "regionNumber": own.number }),
     )
-}
-
-fn hosts_of(record: &Value) -> BTreeSet<&str> {
-    let addresses = record["replicatorUrl"].as_str().unwrap_or_default().trim_start_matches("quic://").split(',');
-    addresses.filter_map(|address| Some(address.rsplit_once(':')?.0)).collect()
-}
-
-/// Sets or removes a cluster record, and returns the former one.
-async fn register(
-    http: &HttpClient,
-    at: &RegionName,
-    name: &RegionName,
-    record: Option<&Value>,
-) -> Result<Option<Value>, Failure> {
-    let path = format!("/admin/v2/clusters/{}", encode(name.as_str()));
-    let former = Some(send_with_retry(http, "GET", &path, None).await?).filter(HttpResponse::is_success);
-    let method = match (&former, record) {
-        (_, None) => "DELETE",
-        (Some(_), _) => "POST",
-        (None, _) => "PUT",
-    };
-    require_success(at, &send_with_retry(http, method, &path, record).await?)?;
-    Ok(former.map(|response| response.json()))
 }
 
 async fn await_connections(

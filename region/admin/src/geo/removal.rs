@@ -3,18 +3,21 @@
 //! **Invariants**
 //! - I1  nothing is changed while the region is a primary, is becoming one, or votes on a running automatic failover.
 //! - I2  topics are changed first and tenants last, so the next request finds what an interrupted one has left.
+//! - I3  the region's name and number are recorded before its own record is deleted, so that `geo connect` can refuse both.
 //!
 //! **Out of scope**  The changes (`tenancy::region_removal`); the region's own record (`cluster::clusters`).
 //!
 //! **Tests**  `tests/region_removal.rs`.
 
 use crate::cluster::clusters::require_no_voter;
+use crate::cluster::placement;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record_then, put_json};
+use crate::handler::record::{Edit, decode, decode_or_default, edit_record, edit_record_then, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json, no_content};
-use base::{NamespaceName, RegionName, TenantName, TopicName};
+use base::{NamespaceName, RegionId, RegionName, TenantName, TopicName};
 use meta_api::Write;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use tenancy::region_removal::{self, OnlyRegion, RemovalPlan};
 use tenancy::{Policies, PolicyRecord, TenantInfo, TopicPolicyRecord, keys};
@@ -23,9 +26,21 @@ use tenancy::{Policies, PolicyRecord, TenantInfo, TopicPolicyRecord, keys};
 const STEP_RECORDS: usize = 500;
 /// Records that one request changes, so that it ends before its client's time-out.
 const REQUEST_RECORDS: usize = 200;
+/// The key of the [`RemovedRegions`].
+const REMOVED_KEY: &str = "/removed-regions";
 
+type RemovedRegions = BTreeMap<RegionName, RegionId>;
+
+/// Responds with the plan, and with all regions that were removed before.
 pub(crate) fn plan(context: &Context<'_>, call: Call) -> Next {
-    Survey::start(context, call.cluster()?, Box::new(|_, plan| Ok(Step::Reply(json(&plan)))))
+    let respond = |_: &Context<'_>, plan: RemovalPlan| {
+        placement::read(REMOVED_KEY.to_owned(), move |_, removed: Option<RemovedRegions>| {
+            let mut body = serde_json::json!(plan);
+            body["removedRegions"] = serde_json::json!(removed.unwrap_or_default());
+            Ok(Step::Reply(json(&body)))
+        })
+    };
+    Survey::start(context, call.cluster()?, Box::new(respond))
 }
 
 /// Responds with the number of records that remain for another request.
@@ -190,9 +205,7 @@ fn apply(context: &Context<'_>, region: RegionName, plan: RemovalPlan) -> Next {
 }
 
 fn change_next(region: RegionName, mut subjects: std::vec::IntoIter<Subject>, remaining: usize) -> Next {
-    let Some(subject) = subjects.next() else {
-        return Ok(Step::Reply(json(&serde_json::json!({ "remaining": remaining }))));
-    };
+    let Some(subject) = subjects.next() else { return finish(region, remaining) };
     let edit = {
         let region = region.clone();
         let subject = subject.clone();
@@ -203,6 +216,20 @@ fn change_next(region: RegionName, mut subjects: std::vec::IntoIter<Subject>, re
         }
     };
     edit_record_then(subject.key(), edit, move |_, _| change_next(region, subjects, remaining))
+}
+
+/// Responds, and records the removal if no record remains (I3).
+fn finish(region: RegionName, remaining: usize) -> Next {
+    edit_record(REMOVED_KEY.to_owned(), move |context, found| {
+        let mut writes = Vec::new();
+        let number = context.directory().cluster(&region).and_then(|data| data.number);
+        if let Some(number) = number.filter(|_| remaining == 0) {
+            let mut removed: RemovedRegions = decode_or_default(found, REMOVED_KEY)?;
+            removed.insert(region.clone(), number);
+            writes.push(put_json(REMOVED_KEY.to_owned(), &removed)?);
+        }
+        Ok(Edit { compare: Vec::new(), writes, response: json(&serde_json::json!({ "remaining": remaining })) })
+    })
 }
 
 impl Subject {

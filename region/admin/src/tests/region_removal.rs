@@ -65,6 +65,16 @@ fn a_region_is_removed_from_every_list_and_a_repetition_changes_nothing() {
 }
 
 #[test]
+fn i3_the_name_and_number_of_a_removed_region_outlive_its_record() {
+    let mut fixture = fixture();
+    assert_eq!(fixture.get(WEST)["removedRegions"], json!({}));
+    fixture.ok(Delete, NORTH, "");
+    fixture.ok(Delete, "/admin/v2/clusters/north", "");
+    fixture.ok(Delete, NORTH, "");
+    assert_eq!(fixture.get(WEST)["removedRegions"], json!({"north": 3}));
+}
+
+#[test]
 fn i2_sync_is_lowered_only_as_far_as_the_remaining_regions_require() {
     let mut fixture = fixture();
     fixture.ok(Post, &format!("{NAMESPACE}/geoDurability"), &sync(1).to_string());
