@@ -69,7 +69,7 @@ pub(crate) struct ServerArgs {
     /// Host name or address advertised to others [default: the bind address, or the host's name with 0.0.0.0 and ::]
     #[arg(long, value_name = "HOST")]
     advertised: Option<String>,
-    /// Addresses for clients in other networks, each as NAME:SCHEME://HOST:PORT, separated by commas
+    /// Addresses for clients and regions in other networks, each as NAME:SCHEME://HOST:PORT, separated by commas
     #[arg(long, value_name = "LIST")]
     advertised_listeners: Vec<String>,
     /// Further ports whose clients get a listener's addresses, each as NAME:SCHEME://IP:PORT

@@ -100,6 +100,7 @@ REFUSED = [
     (external({"domain": None}), "set it to a DNS domain"),
     (external({"domain": f"*.{DOMAIN}"}), "set it to a DNS domain"),
     (external(witness={"enabled": True}), "a witness serves no clients"),
+    (external({"enabled": False, "replication": {"enabled": True}}), "set meridian.externalAccess.enabled"),
     (external({"type": "NodePort"}), "use LoadBalancer or ClusterIP"),
     (external({"type": "ClusterIP", "loadBalancerSourceRanges": ["10.0.0.0/8"]}), "applies only to load balancers"),
     (external(config={"server": {"bind_addresses": "a"}}), "would override bind_addresses"),
@@ -254,8 +255,10 @@ def check_witness() -> None:
     [claim], [container] = stateful["volumeClaimTemplates"], stateful["template"]["spec"]["containers"]
     assert (stateful["replicas"], claim["spec"]["resources"]["requests"]["storage"]) == (1, "2Gi"), stateful
     assert "--advertised=witness.example.com" in container["args"] and container["resources"]["requests"]["memory"] == "128Mi"
-    ports = one(objects, "Service", "east-meridian-witness")["spec"]["ports"]
-    assert ports == [{"name": "http", "port": 8080}, {"name": "quic", "port": 6660, "protocol": "UDP"}], ports
+    http, quic = {"name": "http", "port": 8080}, {"name": "quic", "port": 6660, "protocol": "UDP"}
+    assert one(objects, "Service", "east-meridian-witness")["spec"]["ports"] == [quic]
+    assert one(objects, "Service", "east-meridian-witness-http")["spec"]["ports"] == [http]
+    assert one(render(WITNESS), "Service", "east-meridian-witness")["spec"]["ports"] == [http, quic]
     auth = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])["auth"]
     assert (auth["openid_allowed_audiences"], auth["openid_token_issuer_trust_certs_file"]) == (["a"], "/ca.pem"), auth
 
@@ -277,7 +280,7 @@ def check_external_services() -> None:
     # Null removes the defaults, as `helm upgrade --reuse-values` from an older chart does.
     absent = render(IMAGE | {"meridian": {"insecure": True, "externalAccess": None}})
     assert not external_services(absent) and one(absent, "StatefulSet")["spec"]["template"] == pod(OPEN)
-    bare = render(external(dict.fromkeys(("type", "annotations", "loadBalancerSourceRanges"))))
+    bare = render(external(dict.fromkeys(("type", "annotations", "loadBalancerSourceRanges", "replication"))))
     assert [it["spec"]["type"] for it in external_services(bare).values()] == ["LoadBalancer"] * 4
     grown = pod(external() | {"broker": {"replicaCount": 4}})
     assert grown == one(bare, "StatefulSet")["spec"]["template"], "scaling must not restart the pods"

@@ -50,6 +50,8 @@ def files_of(volume, objects):
 class Pod(Node):
     """One pod of the StatefulSet. Its address is one of loopback, which it listens on in place of all."""
 
+    command_prefix = ()
+
     def __init__(self, folder, objects, index, address):
         stateful = one(objects, "StatefulSet")
         self.spec, self.index, self.address = stateful["spec"]["template"]["spec"], index, address
@@ -79,7 +81,8 @@ class Pod(Node):
         words = [self.moved(word.replace(f"$({name['name']})", self.name)) for word in self.container["args"]]
         self.log = (self.folder / "server.log").open("ab")
         environment = {**os.environ, "MERIDIAN_SERVER__BIND": self.address}
-        self.process = subprocess.Popen([BINARY, *words], env=environment, stdout=subprocess.PIPE, stderr=self.log)
+        command = [*self.command_prefix, BINARY, *words]
+        self.process = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=self.log)
 
     def check_probes(self):
         """As the kubelet asks: without credentials."""

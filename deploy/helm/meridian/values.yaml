@@ -38,11 +38,18 @@ meridian:
     annotations: {}
     # The client networks that the load balancers accept, as CIDR blocks. Empty: all.
     loadBalancerSourceRanges: []
+    # For regions and witnesses outside the cluster: a UDP Service for each pod that stores messages, advertised as POD_NAME-quic.DOMAIN.
+    # `meridian geo connect` then registers the external addresses. The type and the source ranges above apply.
+    replication:
+      enabled: false
+      # For the UDP Services, over those above. Some load balancers need a health check on the TCP port broker.ports.http.
+      annotations: {}
   # Run one witness, which votes on automatic failovers, instead of a region. clusterName is its name. The values under tls, auth
   # and broker apply to it, except for broker's replicaCount, resources, client ports and storageOffload.
   witness:
     enabled: false
-    # The host name or address at which the regions reach its Service. Empty: the Service's name in this cluster.
+    # The host name or address at which the regions reach its Service FULLNAME-witness. Empty: the Service's name in this cluster.
+    # With broker.service.type LoadBalancer, that Service has only the UDP port, and FULLNAME-witness-http has the TCP ports.
     advertised: ""
     volume:
       size: 2Gi

@@ -1,4 +1,6 @@
 //! The ports of advertised listeners, from settings in the syntax of Pulsar's `advertisedListeners` and `bindAddresses`.
+//!
+//! A listener that has a `quic` address also serves other regions (ADR 0045).
 
 use crate::acceptor::PortSpec;
 use crate::config::{BIND_SETTING, ConfigError, ServerConfig, url_host};
@@ -10,6 +12,8 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 const ADVERTISED_SETTING: &str = "--advertised-listeners";
 /// Every node's record holds them, once per shard.
 const ENTRIES_MAX: usize = 48;
+/// No client uses it, so it has no [`ListenerPort`].
+const QUIC_SCHEME: &str = "quic";
 
 /// Each scheme, with the ordinary port that serves the same clients, and whether each shard has one.
 static SCHEMES: [(&str, &PortSpec, bool); 6] = [
@@ -49,33 +53,51 @@ impl ListenerPort {
     }
 }
 
-/// The ports of one entry, by shard. They count up, unless the first one has the ordinary number: then all do.
-fn parse(entry: &str, config: &ServerConfig) -> Result<Vec<ListenerPort>, String> {
-    let split = || {
-        let (name, url) = entry.split_once(':')?;
-        let (scheme, address) = url.split_once("://")?;
-        Some((name.trim(), scheme.trim(), address.trim_end_matches('/').rsplit_once(':')?))
-    };
-    let (name, scheme, (host, port)) =
-        split().ok_or("write NAME:SCHEME://HOST:PORT, such as external:kafka://edge.example.com:19092")?;
-    let is_word = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
-    if !is_word(name) || name.len() > NAME_CHARS_MAX {
-        return Err(format!("a name has 1 to {NAME_CHARS_MAX} letters, digits, '-', '.' or '_'"));
+/// One `NAME:SCHEME://HOST:PORT`.
+#[derive(Debug)]
+pub(crate) struct ListenerEntry {
+    pub name: String,
+    /// In lower case.
+    scheme: String,
+    /// In URL form.
+    pub host: String,
+    pub port: u16,
+}
+
+impl ListenerEntry {
+    fn parse(text: &str) -> Result<Self, String> {
+        let split = || {
+            let (name, url) = text.split_once(':')?;
+            let (scheme, address) = url.split_once("://")?;
+            Some((name.trim(), scheme.trim(), address.trim_end_matches('/').rsplit_once(':')?))
+        };
+        let (name, scheme, (host, port)) =
+            split().ok_or("write NAME:SCHEME://HOST:PORT, such as external:kafka://edge.example.com:19092")?;
+        let is_word =
+            |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
+        if !is_word(name) || name.len() > NAME_CHARS_MAX {
+            return Err(format!("a name has 1 to {NAME_CHARS_MAX} letters, digits, '-', '.' or '_'"));
+        }
+        let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+        if !is_word(host) && bare.parse::<Ipv6Addr>().is_err() {
+            return Err("its host is neither a host name nor an IP address".to_owned());
+        }
+        let port = port.parse::<u16>().ok().filter(|port| *port > 0).ok_or("use a port from 1 to 65535")?;
+        Ok(Self { name: name.to_owned(), scheme: scheme.to_ascii_lowercase(), host: url_host(bare), port })
     }
-    let found = SCHEMES.iter().find(|(known, ..)| known.eq_ignore_ascii_case(scheme));
-    let &(scheme, spec, is_per_shard) =
-        found.ok_or("the scheme must be pulsar, pulsar+ssl, kafka, kafka+ssl, http or https")?;
+}
+
+/// The ports of one entry, by shard. They count up, unless the first one has the ordinary number: then all do.
+fn ports_of(entry: ListenerEntry, config: &ServerConfig) -> Result<Vec<ListenerPort>, String> {
+    let ListenerEntry { name, scheme, host, port: first } = entry;
+    let found = SCHEMES.iter().find(|(known, ..)| *known == scheme);
+    let &(scheme, spec, is_per_shard) = found.ok_or(
+        "the scheme must be pulsar, pulsar+ssl, kafka, kafka+ssl, http or https; an advertised listener can also have quic",
+    )?;
     if (spec.configured)(config).is_none() {
         return Err(format!("the ordinary port for {} is off: set {}", spec.purpose, spec.flag));
     }
-    let bare = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
-    if !is_word(host) && bare.parse::<Ipv6Addr>().is_err() {
-        return Err("its host is neither a host name nor an IP address".to_owned());
-    }
     let shards = if is_per_shard { config.resources().shards } else { 1 };
-    let first = port.parse::<u16>().ok().filter(|port| *port > 0).ok_or("use a port from 1 to 65535")?;
-    let name = name.to_owned();
-    let host = url_host(bare);
     let port_of = |shard| {
         let keeps_ports = shard > 0 && (spec.configured)(config) == Some(first);
         let ordinary = keeps_ports.then(|| shard_ports(config, shard).ok()).flatten().unwrap_or_default();
@@ -95,7 +117,11 @@ fn parse_all(setting: &str, entries: &[String], config: &ServerConfig) -> Result
     let mut addresses = BTreeSet::new();
     for entry in entries {
         let refuse = |rule: &str| ConfigError::new(setting, format!("'{entry}': {rule}"));
-        for port in parse(entry, config).map_err(|rule| refuse(&rule))? {
+        let entry = ListenerEntry::parse(entry).map_err(|rule| refuse(&rule))?;
+        if entry.scheme == QUIC_SCHEME && setting == ADVERTISED_SETTING {
+            continue;
+        }
+        for port in ports_of(entry, config).map_err(|rule| refuse(&rule))? {
             if all.iter().any(|other| other.key() == port.key()) {
                 return Err(refuse("a listener has one address per scheme"));
             }
@@ -122,7 +148,32 @@ impl ServerConfig {
         all.into_iter().filter_map(|port| Some((port.socket_address()?, port))).collect()
     }
 
+    /// The address at which other regions reach this node, if a listener has one. They use that listener's other addresses too.
+    pub(crate) fn advertised_quic(&self) -> Option<ListenerEntry> {
+        self.quic_entries().next()
+    }
+
+    fn quic_entries(&self) -> impl Iterator<Item = ListenerEntry> {
+        let entries = self.listeners.advertised.iter().filter_map(|text| ListenerEntry::parse(text).ok());
+        entries.filter(|entry| entry.scheme == QUIC_SCHEME)
+    }
+
+    fn check_quic_entries(&self) -> Result<(), ConfigError> {
+        if self.quic_entries().count() > 1 {
+            return Err(ConfigError::new(ADVERTISED_SETTING, "other regions use one listener: give one quic address"));
+        }
+        let Some(ListenerEntry { name, host, .. }) = self.advertised_quic() else { return Ok(()) };
+        if host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
+            let rule = format!(
+                "the quic address of listener {name} is unspecified: give one that other regions can connect to"
+            );
+            return Err(ConfigError::new(ADVERTISED_SETTING, rule));
+        }
+        Ok(())
+    }
+
     pub(crate) fn check_listeners(&self) -> Result<(), ConfigError> {
+        self.check_quic_entries()?;
         let advertised = parse_all(ADVERTISED_SETTING, &self.listeners.advertised, self)?;
         let bound = parse_all(BIND_SETTING, &self.listeners.bound, self)?;
         let refuse = |setting, port: &ListenerPort, rule: &str| {
@@ -197,6 +248,14 @@ mod tests {
     }
 
     #[test]
+    fn a_quic_address_is_no_client_port_and_may_have_the_number_of_one() {
+        let config = configure("out:http://edge:443,out:QUIC://edge:443", "").unwrap();
+        assert_eq!(config.advertised_listeners().len(), 1);
+        let quic = config.advertised_quic().unwrap();
+        assert_eq!((quic.name.as_str(), quic.host.as_str(), quic.port), ("out", "edge", 443));
+    }
+
+    #[test]
     fn an_unusable_entry_is_refused_with_its_remedy() {
         for (advertised, bound, rule) in [
             ("pulsar://edge:6650", "", "write NAME:SCHEME"),
@@ -209,6 +268,9 @@ mod tests {
             ("a:pulsar://edge:1,a:pulsar://edge:5", "", "one address per scheme"),
             ("a:pulsar://edge:1,a:http://edge:2", "", "port 2 too"),
             ("a:pulsar://0.0.0.0:1", "", "is unspecified"),
+            ("a:quic://[::]:1", "", "is unspecified"),
+            ("a:quic://edge:1,b:quic://edge:2", "", "give one quic address"),
+            ("a:quic://edge:1", "a:quic://127.0.0.1:1", "the scheme must be"),
             ("a:kafka://edge:1", "", "needs an entry in --bind-addresses"),
             ("", "a:pulsar://127.0.0.1:1", "needs an entry in --advertised-listeners"),
             ("a:pulsar://edge:1", "a:pulsar://edge:1", "needs an IP address"),

@@ -83,8 +83,11 @@ impl Urls {
         self.address("kafka_tls")
     }
 
-    pub(crate) fn quic_url(&self) -> String {
-        format!("quic://{}:{}", self.host, self.quic.port())
+    pub(crate) fn quic_url(&self, config: &ServerConfig) -> String {
+        match config.advertised_quic() {
+            Some(entry) => format!("quic://{}:{}", entry.host, entry.port),
+            None => format!("quic://{}:{}", self.host, self.quic.port()),
+        }
     }
 
     /// Whether a URL of one or more addresses names this process's host.
@@ -116,7 +119,8 @@ mod tests {
         assert_eq!(tls.as_deref(), Some("pulsar+ssl://[2001:db8::7]:6651"));
         assert_eq!((urls.http_url(), urls.web_url()), (None, "https://[2001:db8::7]:8443".to_owned()));
         assert_eq!((urls.kafka_address(), urls.kafka_tls_address().as_deref()), (None, Some("[2001:db8::7]:9093")));
-        assert_eq!(urls.quic_url(), "quic://[2001:db8::7]:6660");
+        let config = ServerConfig::standalone("data".into(), base::RegionName::parse("east").unwrap());
+        assert_eq!(urls.quic_url(&config), "quic://[2001:db8::7]:6660");
         assert!(urls.is_ours("https://a:1,[2001:db8::7]:8443") && !urls.is_ours("https://a:8443"));
     }
 }

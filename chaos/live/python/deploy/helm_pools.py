@@ -6,9 +6,10 @@ from typing import Any
 from helm_chart import CHART, HELM, IMAGE, helm, render
 
 POOLS = {"insecure": True, "separateStorage": True}
+ACCESS = {"enabled": True, "domain": "example.com", "replication": {"enabled": True}}
 VALUES: dict[str, Any] = {
     **IMAGE,
-    "meridian": {**POOLS, "disks": 2, "externalAccess": {"enabled": True, "domain": "example.com"}},
+    "meridian": {**POOLS, "disks": 2, "externalAccess": ACCESS},
     "bookkeeper": {"replicaCount": 4, "nodeSelector": {"disks": "fast"}},
     "broker": {"autoscaling": {"enabled": True, "maxReplicas": 5}},
 }
@@ -30,6 +31,8 @@ def main() -> None:
     assert objects["HorizontalPodAutoscaler", "broker"]["spec"]["scaleTargetRef"]["name"] == "east-meridian-broker"
     assert objects["Service", "broker"]["spec"]["selector"] == brokers["selector"]["matchLabels"]
     assert {("Service", "broker-4"), ("PodMonitor", "bookie"), ("PodDisruptionBudget", "bookie")} <= objects.keys()
+    gateways = [name for _, name in objects if name.endswith("-quic")]
+    assert gateways == [f"bookie-{index}-quic" for index in range(4)], gateways
     broker, bookie = (tomllib.loads(objects["ConfigMap", pool]["data"]["meridian.toml"]) for pool in pools)
     assert (broker["node"]["role"], bookie["node"]["role"]) == ("broker", "storage")
     assert broker["node"]["join"] == bookie["node"]["founders"]

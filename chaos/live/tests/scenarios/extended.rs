@@ -390,6 +390,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("deploy/helm_upgrade.py", 12),
     // The Helm chart renders a pool of storage nodes and an autoscaled pool of brokers.
     busy("deploy/helm_pools.py", 8),
+    // The chart's example connects two regions and a witness through their Services, and clients follow a failover at one address.
+    timed("deploy/helm_regions.py", 30),
     // Running out of files costs new connections and neither messages nor the server.
     waiting("few_files.py", 14),
     // A full disk refuses publishing and loses nothing.

@@ -1,12 +1,21 @@
-{{/* The listener `external`, for clients outside the Kubernetes cluster. */}}
+{{/* The listener `external`, for clients and regions outside the Kubernetes cluster. */}}
 
 {{/* The value is absent after `helm upgrade --reuse-values` from a chart without external access. */}}
 {{- define "meridian.external" -}}
 {{ if (.Values.meridian.externalAccess).enabled }}true{{ end }}
 {{- end }}
 
+{{- define "meridian.externalReplication" -}}
+{{ if ((.Values.meridian.externalAccess).replication).enabled }}true{{ end }}
+{{- end }}
+
 {{- define "meridian.externalType" -}}
 {{ .Values.meridian.externalAccess.type | default "LoadBalancer" }}
+{{- end }}
+
+{{/* Many load balancers cannot carry both TCP and UDP, so such a witness has a Service for each. */}}
+{{- define "meridian.witnessIsSplit" -}}
+{{ if and (include "meridian.witness" .) (eq .Values.broker.service.type "LoadBalancer") }}true{{ end }}
 {{- end }}
 
 {{/* The names in broker.ports that are exposed. With TLS, no plaintext port is. */}}
@@ -53,6 +62,11 @@
 {{- $entries := list }}
 {{- range include "meridian.externalEntries" $ | fromYaml }}
 {{- $entries = append $entries (printf "external:%s://%s:%d" .scheme $host (int .port)) }}
+{{- end }}
+{{- /* Brokers without storage need it too: any node that starts writes the region's addresses. */}}
+{{- if and (eq $flag "advertised-listeners") (include "meridian.externalReplication" $) }}
+{{- $quic := printf "external:quic://$(POD_NAME)-quic.%s:%d" $.Values.meridian.externalAccess.domain (int $.Values.broker.ports.quic) }}
+{{- $entries = append $entries $quic }}
 {{- end }}
 - {{ printf "--%s=%s" $flag (join "," $entries) | quote }}
 {{- end }}

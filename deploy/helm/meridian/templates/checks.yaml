@@ -35,6 +35,9 @@
 {{- fail "meridian.witness.advertised must be the load balancer's host name or address, at which the regions reach the witness" }}
 {{- end }}
 {{- end }}
+{{- if and (include "meridian.externalReplication" .) (not (include "meridian.external" .)) }}
+{{- fail "meridian.externalAccess.replication: other regions also redirect clients to the external addresses; set meridian.externalAccess.enabled and meridian.externalAccess.domain" }}
+{{- end }}
 {{- if include "meridian.external" . }}
 {{- $access := .Values.meridian.externalAccess }}
 {{- if $witness }}

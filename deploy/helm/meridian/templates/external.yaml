@@ -49,6 +49,29 @@ spec:
     {{- range $name, $port := $ports }}
     - {name: {{ $name }}, port: {{ int $port }}}
     {{- end }}
+{{- if and (include "meridian.externalReplication" $) (not (include "meridian.stateless" $)) }}
+{{- $annotations := merge (dict $hostname (printf "%s-quic.%s" $pod $access.domain)) ($access.replication.annotations | default dict) }}
+---
+# Other regions try each pod's address until they find the gateway. Many load balancers cannot carry both TCP and UDP.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}-quic
+  namespace: {{ include "meridian.namespace" $ | quote }}
+  labels: {{- include "meridian.labels" $ | nindent 4 }}
+  annotations: {{- merge $annotations ($access.annotations | default dict) | toYaml | nindent 4 }}
+spec:
+  type: {{ include "meridian.externalType" $ }}
+  {{- with $access.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "meridian.selector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - {name: quic, port: {{ int $.Values.broker.ports.quic }}, protocol: UDP}
+{{- end }}
 {{- end }}
 {{- end }}
 {{ end }}

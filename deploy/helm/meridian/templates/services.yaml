@@ -36,10 +36,31 @@ spec:
   {{- end }}
   selector: {{- include "meridian.selector" . | nindent 4 }}
   ports:
-    {{- range include "meridian.ports" . | splitList " " }}
-    - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
+    {{- if not (include "meridian.witnessIsSplit" .) }}
+    {{- include "meridian.servicePorts" . | trim | nindent 4 }}
     {{- end }}
     {{- if include "meridian.witness" . }}
     - {name: quic, port: {{ int .Values.broker.ports.quic }}, protocol: UDP}
     {{- end }}
+{{- if include "meridian.witnessIsSplit" . }}
+---
+# The witness's admin API. The Service above keeps the UDP port, because the regions have registered its address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "meridian.broker" . }}-http
+  namespace: {{ include "meridian.namespace" . | quote }}
+  labels: {{- include "meridian.labels" . | nindent 4 }}
+  annotations: {{- omit (.Values.broker.service.annotations | default dict) "external-dns.alpha.kubernetes.io/hostname" | toYaml | nindent 4 }}
+spec:
+  type: LoadBalancer
+  selector: {{- include "meridian.selector" . | nindent 4 }}
+  ports: {{- include "meridian.servicePorts" . | trim | nindent 4 }}
+{{- end }}
 {{ end }}
+
+{{- define "meridian.servicePorts" -}}
+{{- range include "meridian.ports" . | splitList " " }}
+- {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
+{{- end }}
+{{- end }}

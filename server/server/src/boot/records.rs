@@ -10,7 +10,7 @@ use crate::urls::Urls;
 use auth::{InternalKey, TokenKey};
 use base::{LedgerId, NodeId, RegionId, RegionName};
 use bookie::LedgerListing;
-use membership::NodeRecord;
+use membership::{ListenerAddresses, NodeRecord};
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use quic::Identity;
@@ -196,7 +196,7 @@ pub(super) async fn publish_own_cluster(
         let Some((mut data, version)) = get::<ClusterData>(meta, &key).await? else { return Ok(()) };
         let before = data.clone();
         let nodes = if shared { Some(all_nodes(meta).await?) } else { None };
-        set_urls(&mut data, urls, nodes.as_ref());
+        set_urls(&mut data, config, urls, nodes.as_ref());
         if data == before {
             return Ok(()); // I1
         }
@@ -225,14 +225,22 @@ pub(super) async fn publish_own_cluster(
 }
 
 /// `nodes` is `None` on a standalone node, whose own `urls` are the region's.
-fn set_urls(data: &mut ClusterData, urls: &Urls, nodes: Option<&BTreeMap<NodeId, NodeRecord>>) {
+fn set_urls(data: &mut ClusterData, config: &ServerConfig, urls: &Urls, nodes: Option<&BTreeMap<NodeId, NodeRecord>>) {
+    let storage_nodes = || nodes.into_iter().flat_map(BTreeMap::values).filter(|node| node.role.stores());
+    data.replicator_url = match nodes {
+        Some(_) => join_urls(storage_nodes().map(|node| node.quic_url.clone())),
+        None => Some(urls.quic_url(config)),
+    };
+
+    // Other regions register this record, so it has the addresses of the listener that they reach.
+    let listener = config.advertised_quic().map(|entry| entry.name);
+    let listener = listener.as_deref();
     let all = |own: Option<String>, of: fn(&NodeRecord) -> Option<String>| match nodes {
-        Some(nodes) => join_urls(nodes.values().filter(|node| node.role.stores()).filter_map(of)),
-        None => own,
+        Some(_) => join_urls(storage_nodes().filter_map(|node| translate(of(node)?, listener, &node.listeners))),
+        None => translate(own?, listener, &urls.listeners(config)),
     };
     data.service_url = all(urls.http_url(), |node| node.plain_http_url().map(str::to_owned));
     data.broker_service_url = all(urls.broker().plain, |node| node.broker_urls().plain);
-    data.replicator_url = all(Some(urls.quic_url()), |node| Some(node.quic_url.clone()));
 
     // Without a TLS port, keep the URL that an operator set: a proxy may terminate TLS.
     let set_by_operator = |written: &Option<String>| written.clone().filter(|written| !urls.is_ours(written));
@@ -240,6 +248,13 @@ fn set_urls(data: &mut ClusterData, urls: &Urls, nodes: Option<&BTreeMap<NodeId,
     data.service_url_tls = https.or_else(|| set_by_operator(&data.service_url_tls));
     let broker_tls = all(urls.broker().tls, |node| node.broker_urls().tls);
     data.broker_service_url_tls = broker_tls.or_else(|| set_by_operator(&data.broker_service_url_tls));
+}
+
+/// A node's URL in a listener; unchanged if the node has no client address there, and `None` if it lacks only this one.
+fn translate(url: String, listener: Option<&str>, listeners: &ListenerAddresses) -> Option<String> {
+    let Some(addresses) = listener.and_then(|name| listeners.get(name)) else { return Some(url) };
+    let (scheme, ordinary) = url.split_once("://")?;
+    addresses.get(ordinary).map(|address| format!("{scheme}://{address}"))
 }
 
 async fn all_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, NodeRecord>, BootError> {
@@ -288,7 +303,19 @@ async fn known_ledgers(meta: &MetaHandle) -> Result<BTreeSet<LedgerId>, BootErro
 
 #[cfg(test)]
 mod tests {
-    use super::join_urls;
+    use super::{ListenerAddresses, join_urls, translate};
+
+    #[test]
+    fn other_regions_get_only_the_addresses_of_their_listener() {
+        let addresses = [("node:8443".to_owned(), "edge:443".to_owned())];
+        let listeners = ListenerAddresses::from([("out".to_owned(), addresses.into())]);
+        let translated = |url: &str, listener| translate(url.to_owned(), listener, &listeners);
+        assert_eq!(translated("https://node:8443", Some("out")).as_deref(), Some("https://edge:443"));
+        assert_eq!(translated("http://node:8080", Some("out")), None);
+        for listener in [None, Some("other")] {
+            assert_eq!(translated("http://node:8080", listener).as_deref(), Some("http://node:8080"));
+        }
+    }
 
     #[test]
     fn several_urls_become_one_with_several_addresses() {

@@ -230,7 +230,7 @@ impl ClusterStartup {
             record.kafka_tls_address = urls.kafka_tls_address();
             record.shards = urls.shards();
             record.listeners = urls.listeners(config);
-            record.quic_url = urls.quic_url();
+            record.quic_url = urls.quic_url(config);
             record.gateways = u8::try_from(config.replication.gateways).ok();
             record.lacks_store = !config.offload.has_store();
             record.faults = NodeFaults { store: config.offload.has_store(), ..NodeFaults::default() };

@@ -19,7 +19,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// [default: the bind address; the host name for `0.0.0.0` or `::`]
     "server" "advertised" "advertisedAddress" (text config.advertised)
     /// This node's addresses for [clients in other networks](docs/guides/clients.md#advertised-listeners), each as
-    /// `NAME:SCHEME://HOST:PORT`.
+    /// `NAME:SCHEME://HOST:PORT`. Other regions use the listener that has a `quic` address.
     "server" "advertised_listeners" "advertisedListeners" (list config.listeners.advertised)
     /// Further ports whose clients get the addresses of a listener, each as `NAME:SCHEME://IP:PORT`.
     "server" "bind_addresses" "bindAddresses" (list config.listeners.bound)
