@@ -32,6 +32,7 @@ impl Suite {
                 "helm",
                 "mdbook",
                 "haproxy",
+                "podman",
                 "s3",
                 "offload",
                 "rabbitmq",

@@ -392,6 +392,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("deploy/helm_pools.py", 8),
     // The chart's example connects two regions and a witness through their Services, and clients follow a failover at one address.
     timed("deploy/helm_regions.py", 30),
+    // The Compose files run one server, and two regions with a witness, under podman.
+    timed("deploy/compose.py", 45),
     // Running out of files costs new connections and neither messages nor the server.
     waiting("few_files.py", 14),
     // A full disk refuses publishing and loses nothing.
