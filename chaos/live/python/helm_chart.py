@@ -258,7 +258,8 @@ def check_witness() -> None:
     http, quic = {"name": "http", "port": 8080}, {"name": "quic", "port": 6660, "protocol": "UDP"}
     assert one(objects, "Service", "east-meridian-witness")["spec"]["ports"] == [quic]
     assert one(objects, "Service", "east-meridian-witness-http")["spec"]["ports"] == [http]
-    assert one(render(WITNESS), "Service", "east-meridian-witness")["spec"]["ports"] == [http, quic]
+    in_cluster = render(IMAGE | chosen | {"broker": {}})
+    assert one(in_cluster, "Service", "east-meridian-witness")["spec"]["ports"] == [http, quic]
     auth = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])["auth"]
     assert (auth["openid_allowed_audiences"], auth["openid_token_issuer_trust_certs_file"]) == (["a"], "/ca.pem"), auth
 

@@ -325,7 +325,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A running region and a lost one are removed under `sync`, and the automatic failover goes on between the two.
     waiting("geo/remove_region.py", 50),
     // `geo connect` joins regions through forwarded ports, refuses conflicts, and reconnects a region on empty disks.
-    waiting("geo/connect.py", 70),
+    waiting("geo/connect.py", 65),
     // A region on empty disks gives no receipt for a protected namespace until it is rebuilt or started fresh.
     waiting("geo/emptied_region.py", 45),
     // A region of exact copies rejoins under its name on empty and on old disks, votes, and is elected again.
