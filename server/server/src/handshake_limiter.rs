@@ -6,7 +6,8 @@
 //!
 //! **Invariants**
 //! - I1  there are at most `total_max` unauthenticated connections.
-//! - I2  one address has at most `per_address_max` of them, so a flood from one address evicts only its own.
+//! - I2  one address has at most `per_address_max` of them, so a flood from one address evicts only its own. A trusted
+//!   proxy's connections count for no address until their PROXY protocol header has named the client.
 //!
 //! **Out of scope**  Handshake timeouts (the broker's session, the HTTP listener), the limit on all connections.
 
@@ -28,7 +29,7 @@ pub(crate) struct HandshakeLimits {
 #[derive(Debug, Default)]
 struct PendingConns {
     /// In the order of arrival.
-    by_number: BTreeMap<u64, (IpAddr, Arc<Notify>)>,
+    by_number: BTreeMap<u64, (Option<IpAddr>, Arc<Notify>)>,
     by_address: HashMap<IpAddr, BTreeSet<u64>>,
     last_number: u64,
     evictions: u64,
@@ -37,7 +38,9 @@ struct PendingConns {
 impl PendingConns {
     fn remove(&mut self, number: u64) -> Option<Arc<Notify>> {
         let (address, evicted) = self.by_number.remove(&number)?;
-        if let Some(same) = self.by_address.get_mut(&address) {
+        if let Some(address) = address
+            && let Some(same) = self.by_address.get_mut(&address)
+        {
             same.remove(&number);
             if same.is_empty() {
                 self.by_address.remove(&address);
@@ -70,9 +73,18 @@ impl HandshakeLimiter {
 
     /// Registers a connection, evicting the oldest one if a limit is reached.
     pub(crate) fn admit(self: &Arc<Self>, address: IpAddr) -> UnauthenticatedConn {
+        self.register(Some(address))
+    }
+
+    /// Like [`Self::admit`], for a connection whose client is not known yet.
+    pub(crate) fn admit_from_proxy(self: &Arc<Self>) -> UnauthenticatedConn {
+        self.register(None)
+    }
+
+    fn register(self: &Arc<Self>, address: Option<IpAddr>) -> UnauthenticatedConn {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
-        let same = pending.by_address.get(&address).filter(|same| same.len() >= self.limits.per_address_max);
-        let oldest = match same {
+        let same = address.and_then(|address| pending.by_address.get(&address));
+        let oldest = match same.filter(|same| same.len() >= self.limits.per_address_max) {
             Some(same) => same.first().copied(),
             None if pending.by_number.len() >= self.limits.total_max => pending.by_number.keys().next().copied(),
             None => None,
@@ -88,22 +100,25 @@ impl HandshakeLimiter {
         let number = pending.last_number;
         let evicted = Arc::new(Notify::new());
         pending.by_number.insert(number, (address, Arc::clone(&evicted)));
-        pending.by_address.entry(address).or_default().insert(number);
+        if let Some(address) = address {
+            let same = pending.by_address.entry(address).or_default();
+            same.insert(number);
+            let count = same.len();
+            assert!(count <= self.limits.per_address_max, "HandshakeLimiter I2: {count} connections from {address}");
+        }
         assert!(
             pending.by_number.len() <= self.limits.total_max,
             "HandshakeLimiter I1: {} connections",
             pending.by_number.len()
         );
-        let same = pending.by_address.get(&address).map_or(0, BTreeSet::len);
-        assert!(same <= self.limits.per_address_max, "HandshakeLimiter I2: {same} connections from {address}");
         drop(pending);
         UnauthenticatedConn { limiter: Arc::clone(self), number, evicted }
     }
 
-    fn warn(&self, address: IpAddr, evictions: u64) {
+    fn warn(&self, address: Option<IpAddr>, evictions: u64) {
         tracing::warn!(
             listener = self.listener,
-            newest = %address,
+            newest = address.map(tracing::field::display),
             evictions,
             "too many unauthenticated connections ({} allowed, {} from one address): closing the oldest",
             self.limits.total_max,
@@ -160,6 +175,14 @@ mod tests {
         let flood: Vec<UnauthenticatedConn> = (0..6).map(|n| entrance.admit(address(n))).collect();
         let gone: Vec<bool> = flood.iter().map(is_evicted).collect();
         assert_eq!(gone, [true, true, false, false, false, false], "HandshakeLimiter I1");
+    }
+
+    #[test]
+    fn a_proxy_is_subject_only_to_the_total_limit() {
+        let limiter = limiter(3, 1);
+        let flood: Vec<UnauthenticatedConn> = (0..4).map(|_| limiter.admit_from_proxy()).collect();
+        let gone: Vec<bool> = flood.iter().map(is_evicted).collect();
+        assert_eq!(gone, [true, false, false, false]);
     }
 
     #[test]

@@ -33,6 +33,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::map_response;
 use axum::response::{IntoResponse, Response};
+use dead_peers::AddressPair;
 use deferred_eof::DeferredEof;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
@@ -136,7 +137,9 @@ pub(crate) struct Renderer {
 #[derive(Clone)]
 struct ConnState {
     handler: HttpHandler,
-    local: SocketAddr,
+    /// The two ends of the socket. Behind a proxy, the remote one is not the client.
+    ends: AddressPair,
+    /// The client's address.
     address: SocketAddr,
     /// Held until the first request is complete.
     pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
@@ -150,14 +153,14 @@ async fn serve_connection(handler: HttpHandler, Incoming { stream, from, accepto
     if let Err(error) = sessions::enable_keepalive(&stream) {
         tracing::debug!("cannot enable TCP keepalive for an HTTP client: {error}");
     }
-    let Ok(local) = stream.local_addr() else { return };
+    let (Ok(local), Ok(remote)) = (stream.local_addr(), stream.peer_addr()) else { return };
     let Some(AcceptedConn { reader, tls, tls_common_name }) = acceptor.accept(stream, from).await else { return };
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
     let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, Arc::clone(&handler.free_connections));
     let pending = Arc::new(Mutex::new(Some(pending)));
     let state = ConnState {
         handler,
-        local,
+        ends: (local, remote),
         address: from,
         pending,
         scheme,

@@ -45,6 +45,7 @@ mod passwords;
 mod postgres;
 pub mod preflight;
 mod protocols;
+mod proxy_protocol;
 mod sampler;
 mod services;
 mod shard;

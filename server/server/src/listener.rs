@@ -5,6 +5,7 @@
 use crate::acceptor::Acceptor;
 use crate::handshake_limiter::{HandshakeLimiter, UnauthenticatedConn};
 use crate::limits::FdBudget;
+use crate::proxy_protocol::ProxyProtocol;
 use crate::task;
 use crate::view_sync::ViewSync;
 use std::fmt;
@@ -37,6 +38,7 @@ impl fmt::Display for Ports {
 #[derive(Debug)]
 pub(crate) struct Incoming {
     pub stream: TcpStream,
+    /// The client's address. Behind a trusted proxy, it differs from the socket's peer.
     pub from: SocketAddr,
     /// The shard that its port belongs to.
     pub shard: usize,
@@ -79,28 +81,56 @@ pub(crate) struct Listener {
     pub limiter: Arc<HandshakeLimiter>,
     pub handler: Arc<dyn ConnectionHandler>,
     pub view: ViewSync,
+    /// `None` if no proxy is trusted.
+    pub proxy_protocol: Option<Arc<ProxyProtocol>>,
 }
 
 impl Listener {
     /// Serves the port for the life of the process.
     pub(crate) async fn run(self, pool: Handle) {
+        let listener = Arc::new(self);
         loop {
-            let slot = match self.handler.connection_slots() {
+            let slot = match listener.handler.connection_slots() {
                 // The semaphore is never closed.
                 Some(slots) => slots.acquire_owned().await.ok(),
                 None => None,
             };
-            let (stream, from) = self.accept().await;
-            let acceptor = Arc::clone(&self.acceptor);
-            let pending = self.limiter.admit(from.ip());
-            let served = self.handler.serve(Incoming { stream, from, shard: self.shard, acceptor, pending });
-            let view = if self.handler.syncs_view() { ViewSync::default() } else { self.view.clone() };
+            let (stream, peer) = listener.accept().await;
+            let pending = match &listener.proxy_protocol {
+                Some(protocol) if protocol.trusts(peer.ip()) => listener.limiter.admit_from_proxy(),
+                _ => listener.limiter.admit(peer.ip()),
+            };
+            let acceptor = Arc::clone(&listener.acceptor);
+            let incoming = Incoming { stream, from: peer, shard: listener.shard, acceptor, pending };
+            let listener = Arc::clone(&listener);
             task::spawn(&pool, "connection", async move {
-                view.wait().await;
-                served.await;
+                listener.serve(incoming).await;
                 drop(slot);
             });
         }
+    }
+
+    /// Runs in the connection's own task, so that a slow peer does not delay the accept loop.
+    async fn serve(&self, incoming: Incoming) {
+        let Some(incoming) = Box::pin(self.identify_client(incoming)).await else { return };
+        if !self.handler.syncs_view() {
+            self.view.wait().await;
+        }
+        self.handler.serve(incoming).await;
+    }
+
+    /// Replaces a proxy's address with that of its client. `None`: close the connection.
+    async fn identify_client(&self, mut incoming: Incoming) -> Option<Incoming> {
+        let Some(protocol) = &self.proxy_protocol else { return Some(incoming) };
+        let evicted = incoming.pending.evicted();
+        let client = tokio::select! {
+            client = protocol.client_address(&mut incoming.stream, incoming.from, &self.acceptor) => client?,
+            () = evicted.notified() => return None,
+        };
+        // Released first, so that the connection does not count twice.
+        drop(incoming.pending);
+        let pending = self.limiter.admit(client.ip());
+        Some(Incoming { from: client, pending, ..incoming })
     }
 
     /// Accepts the next connection that fits within the file descriptor budget.

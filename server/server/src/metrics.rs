@@ -84,12 +84,17 @@ impl ServerMetrics {
 
     /// Sets a gauge.
     pub(crate) fn gauge(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
-        self.set(name, help, "gauge", labels, value);
+        self.update(name, help, "gauge", labels, |_| value);
     }
 
     /// Sets a counter; its name ends in `_total`.
     pub(crate) fn counter(&self, name: &'static str, help: &'static str, labels: Labels<'_>, value: f64) {
-        self.set(name, help, "counter", labels, value);
+        self.update(name, help, "counter", labels, |_| value);
+    }
+
+    /// Adds one to a counter; its name ends in `_total`.
+    pub(crate) fn increment(&self, name: &'static str, help: &'static str, labels: Labels<'_>) {
+        self.update(name, help, "counter", labels, |count| count + 1.0);
     }
 
     /// Removes the samples with these labels from the metrics whose names have this prefix.
@@ -124,13 +129,21 @@ impl ServerMetrics {
         labels.iter().fold(cluster, |all, (key, text)| all.and(key, text)).into_text()
     }
 
-    fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
+    fn update(
+        &self,
+        name: &'static str,
+        help: &'static str,
+        kind: &'static str,
+        labels: Labels<'_>,
+        change: impl FnOnce(f64) -> f64,
+    ) {
         let written = self.format_labels(labels);
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
         let samples =
             &mut families.entry(name).or_insert_with(|| Family { kind, help, samples: BTreeMap::new() }).samples;
         if samples.len() < LABELS_MAX || samples.contains_key(&written) {
-            samples.insert(written, value); // I1
+            let value = samples.entry(written).or_default(); // I1
+            *value = change(*value);
         }
     }
 

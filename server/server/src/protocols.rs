@@ -12,6 +12,7 @@ use crate::http::{self, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
 use crate::listener::{ConnectionHandler, Ports};
 use crate::postgres::PostgresHandler;
+use crate::proxy_protocol::ProxyProtocol;
 use crate::services::{self, Hosts, ServiceHandler};
 use crate::shard_set::ShardSet;
 use crate::view_sync::ViewSync;
@@ -51,6 +52,7 @@ pub(crate) struct HandlerContext {
     last_conn_id: Arc<AtomicU64>,
     pub pool: Handle,
     pub view: ViewSync,
+    pub proxy_protocol: Option<Arc<ProxyProtocol>>,
     pages: Option<Arc<dyn Pages>>,
     renderer: Renderer,
     hosts: Arc<Hosts>,
@@ -87,6 +89,7 @@ impl HandlerContext {
             last_conn_id: Arc::default(),
             pool: pool.clone(),
             view,
+            proxy_protocol: ProxyProtocol::new(&config.trusted_proxies, &renderer.metrics).map(Arc::new),
             pages,
             renderer,
             hosts: Arc::clone(hosts),

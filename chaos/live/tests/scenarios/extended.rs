@@ -260,6 +260,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("geo/one_address.py", 60),
     // That configuration starts while a region's name does not resolve, and follows DNS.
     waiting("geo/proxy_names.py", 6),
+    // Behind HAProxy with the PROXY protocol, every port knows the client's address. Untrusted and bad headers are refused.
+    waiting("proxies/proxy_protocol.py", 40),
     // A role's rate is shared by protocols and shards, is managed by Kafka's admin client, and reaches a standby and a backup.
     waiting("quotas/roles_in_regions.py", 40),
     // Decompression is billed, and does not delay another tenant.

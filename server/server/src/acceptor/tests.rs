@@ -30,7 +30,7 @@ pub(crate) fn acceptor(protocol: &'static Protocol, tls: Option<ServerTls>, othe
     Arc::new(acceptor_with_timeout(HANDSHAKE_TIME_MAX, protocol, tls, other_port))
 }
 
-fn acceptor_with_timeout(
+pub(crate) fn acceptor_with_timeout(
     timeout: Duration,
     protocol: &'static Protocol,
     tls: Option<ServerTls>,

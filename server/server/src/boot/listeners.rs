@@ -124,6 +124,7 @@ impl Listeners {
                         limiter: Arc::clone(&limiter),
                         handler: Arc::clone(&handler),
                         view: context.view.clone(),
+                        proxy_protocol: context.proxy_protocol.clone(),
                     };
                     task::spawn(&pool, own.name, listener.run(pool.clone()));
                 }

@@ -39,6 +39,7 @@ pub use storage::StorageConfig;
 pub use traces::TracesConfig;
 
 use base::{RegionId, RegionName};
+use ipnet::IpNet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use tenancy::BrokerDefaults;
@@ -57,6 +58,8 @@ pub struct ServerConfig {
     /// The advertised name or address. `None`: the bind address, or the host name when binding all addresses.
     pub advertised: Option<String>,
     pub listeners: ListenersConfig,
+    /// The networks whose PROXY protocol headers are accepted.
+    pub trusted_proxies: Vec<IpNet>,
     /// `None`: no plaintext Pulsar port.
     pub pulsar_port: Option<u16>,
     /// `None`: no plaintext HTTP port.
@@ -179,6 +182,7 @@ impl ServerConfig {
             bind: IpAddr::from([127, 0, 0, 1]),
             advertised: None,
             listeners: ListenersConfig::default(),
+            trusted_proxies: Vec::new(),
             pulsar_port: Some(6650),
             http_port: Some(8080),
             kafka_port: None,

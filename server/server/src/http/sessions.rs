@@ -129,16 +129,8 @@ impl SessionRegistry {
             listener: peer.listener.clone(),
         };
         let (reply, result) = oneshot::channel();
-        let session_request = SessionRequest {
-            conn,
-            info,
-            ends: (peer.local, peer.address),
-            request: head,
-            params,
-            body,
-            upgrade,
-            reply,
-        };
+        let session_request =
+            SessionRequest { conn, info, ends: peer.ends, request: head, params, body, upgrade, reply };
         // A separate task, because it must clean up after this connection closes.
         let registry = self.clone();
         let pending = Arc::clone(&peer.pending);

@@ -1,8 +1,9 @@
 //! `[server]`: addresses, ports and the region's name.
 
-use super::value::{Value, flag, list, number, port, text};
+use super::value::{Value, flag, items, list, number, port, text};
 use super::{Setting, settings};
 use base::{RegionId, RegionName};
+use ipnet::IpNet;
 use std::net::IpAddr;
 
 #[rustfmt::skip]
@@ -23,6 +24,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "advertised_listeners" "advertisedListeners" (list config.listeners.advertised)
     /// Further ports whose clients get the addresses of a listener, each as `NAME:SCHEME://IP:PORT`.
     "server" "bind_addresses" "bindAddresses" (list config.listeners.bound)
+    /// Addresses and networks, such as `10.0.0.0/24`, whose [PROXY protocol](docs/guides/proxies.md#keep-client-addresses) headers
+    /// are accepted on every client port. [default: none]
+    "server" "trusted_proxies" "" (networks config.trusted_proxies)
     /// Plaintext Pulsar port. 0 picks a free port; an empty value disables it, if the TLS port is set.
     "server" "pulsar_port" "brokerServicePort" (port config.pulsar_port)
     /// Plaintext HTTP port. 0 picks a free port; an empty value disables it, if the HTTPS port is set.
@@ -79,6 +83,16 @@ fn region_number(value: &str) -> Result<Option<RegionId>, String> {
 
 fn ip_address(value: &str) -> Result<IpAddr, String> {
     value.parse().map_err(|_| format!("'{value}' is not an IP address: write one, such as 127.0.0.1, 0.0.0.0 or ::1"))
+}
+
+fn networks(value: &str) -> Result<Vec<IpNet>, String> {
+    let network = |item: &str| {
+        let parsed = item.parse::<IpNet>().or_else(|_| item.parse::<IpAddr>().map(IpNet::from));
+        parsed.map_err(|_| {
+            format!("'{item}' is not an IP address or a network: write one, such as 10.0.0.5 or 10.0.0.0/24")
+        })
+    };
+    items(value).map(network).collect()
 }
 
 fn data_format(value: &str) -> Result<u32, String> {

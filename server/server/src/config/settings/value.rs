@@ -2,6 +2,7 @@
 
 use crate::config::auth::AuthProvider;
 use base::{RegionId, RegionName};
+use ipnet::IpNet;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -93,10 +94,10 @@ values! {
     Integer u16, u32, u64, usize => ToString::to_string;
     Integer RegionId => |id| id.0.to_string();
     Number f64 => ToString::to_string;
-    String String, IpAddr, RegionName => ToString::to_string;
+    String String, IpAddr, IpNet, RegionName => ToString::to_string;
     String AuthProvider => |provider| format!("{provider:?}").to_lowercase();
     Path PathBuf => |path| path.display().to_string();
-    List Vec<String>, Vec<PathBuf>, BTreeSet<String>, BTreeSet<AuthProvider> =>
+    List Vec<String>, Vec<IpNet>, Vec<PathBuf>, BTreeSet<String>, BTreeSet<AuthProvider> =>
         |list| list.iter().map(Value::show).collect::<Vec<_>>().join(",");
 }
 
