@@ -71,10 +71,10 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
 /// Each node's response, or its error.
 async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
     let access = args.api.access()?;
-    let caller = access.caller.with_timeout(args.timeout);
+    let http = HttpClient::new(access.web.clone(), access.caller.with_timeout(args.timeout));
     let path = format!("/admin/v2/tenants/{}/throttling", encode(&args.tenant));
     let query = async |url: WebUrl| {
-        let response = Box::pin(HttpClient::new(url, caller.clone()).send("GET", &path, None)).await?;
+        let response = Box::pin(http.for_node(url).send("GET", &path, None)).await?;
         if response.is_success() { Ok(response.json()) } else { Err(response.failure()) }
     };
     let first = query(access.web.clone()).await?;

@@ -127,5 +127,5 @@ async fn query_region(node: &NodeClient, region: &str, path: &str) -> Result<Reg
         .filter(|url| !url.is_empty());
     let url =
         url.ok_or_else(|| Failure::refused("it is registered without such an address: query it with --admin-url"))?;
-    node.other(url)?.get(path).await
+    node.other_region(url)?.get(path).await
 }

@@ -38,6 +38,9 @@ const FAILOVER_METRICS: [(&str, u64, Level, &str); 5] = [
 ];
 
 pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
+    if let Some(finding) = unreachable_addresses(facts) {
+        return vec![finding];
+    }
     let mut found = nodes(facts);
     found.push(quorum(facts));
     found.extend(super::roles::evaluate(&facts.status.nodes));
@@ -73,6 +76,18 @@ fn samples<'a>(facts: &'a Facts, name: &'a str) -> impl Iterator<Item = (u64, &'
             Some((id, labels, value.parse::<f64>().ok()? as u64))
         })
     })
+}
+
+/// The node of the admin URL has responded. So if no node does at its own address, the region's health is unknown.
+fn unreachable_addresses(facts: &Facts) -> Option<Finding> {
+    if facts.status.nodes.len() < 2 || reports(facts).next().is_some() {
+        return None;
+    }
+    let reason = facts.reports.values().find_map(|report| report.as_ref().err())?;
+    let text = format!("the region is not checked, because no node responds at its advertised address: {reason}");
+    let remedy =
+        "run the check where those addresses are reachable, or upgrade the nodes so that they forward requests";
+    Some(Problem.of("nodes", text).remedy(remedy))
 }
 
 fn nodes(facts: &Facts) -> Vec<Finding> {
@@ -492,12 +507,13 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 38] = [
+        let rows: [Row; 39] = [
             (|_| (), &[], ""),
             (|f| (1..=2).for_each(|id| of(f, id).store = Ok(Some(server::preflight::StoreReport { prefix: Some(id.to_string()), ..Default::default() }))), &[(Warning, "offload")], "prefixes: '1', '2'"),
             (|f| of(f, 1).store = Ok(Some(server::preflight::StoreReport { warnings: vec!["has versioning".into()], ..Default::default() })), &[(Note, "offload")], "has versioning"),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
+            (|f| f.reports.extend([1, 2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes")], "no node responds at its advertised address"),
             (|f| f.status.nodes[0].metadata = "voter".into(), &[(Problem, "quorum"), (Note, "repair")], "none of them leads"),
             (|f| of(f, 2).metrics = Err("busy".into()), &[(Warning, "nodes")], "not checked in full: busy"),
             (|f| of(f, 2).probe = Err("no room".into()), &[(Problem, "storage")], "no room"),

@@ -119,11 +119,12 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
 /// with the rest.
 async fn gather(access: &ClientConfig, scope: &Scope, topics: usize) -> Result<(GeoStatus, Option<Failure>), Failure> {
     let path = format!("{PATH}{}?topics={topics}", scope.path());
-    let mut survey = fetch_survey(&HttpClient::new(access.web.clone(), access.caller.clone()), &path).await?;
+    let http = HttpClient::new(access.web.clone(), access.caller.clone());
+    let mut survey = fetch_survey(&http, &path).await?;
     let mut node_error = None;
     for node in std::mem::take(&mut survey.other_nodes).into_iter().filter(|node| node.is_up) {
         let result = match address(&node, access.web.security) {
-            Ok(url) => fetch_survey(&HttpClient::new(url, access.caller.clone()), &path).await,
+            Ok(url) => fetch_survey(&http.for_node(url), &path).await,
             Err(failure) => Err(failure),
         };
         match result {

@@ -9,6 +9,7 @@
 mod conf;
 mod contexts;
 mod credentials;
+mod forwarded;
 #[cfg(test)]
 mod tests;
 mod urls;
@@ -16,10 +17,12 @@ mod urls;
 pub use conf::environment;
 pub use contexts::Contexts;
 pub use credentials::Credentials;
+pub(crate) use forwarded::DIRECT_CONNECT_TIMEOUT;
 pub use urls::{Security, ServiceUrl, WebUrl};
 
 use crate::exit::Failure;
 use crate::notice::Notice;
+use forwarded::ForwardedAddresses;
 use net::tls::ClientTlsOptions;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -166,7 +169,7 @@ impl ClientConfig {
     pub fn of(sources: Vec<ClientSettings>) -> Result<Self, Failure> {
         let first =
             |pick: fn(&ClientSettings) -> &Option<String>| sources.iter().find_map(|source| pick(source).clone());
-        let service = first(|settings| &settings.service_url).unwrap_or_else(|| SERVICE_URL.to_owned());
+        let service = first(|settings| &settings.service_url);
         let web = first(|settings| &settings.admin_url).unwrap_or_else(|| ADMIN_URL.to_owned());
         let mut login = None;
         let mut client_cert = None;
@@ -192,11 +195,12 @@ impl ClientConfig {
         // A client certificate without other credentials implies TLS authentication.
         let otherwise = if options.certificate.is_some() { Credentials::Certificate } else { Credentials::Anonymous };
         let login = login.unwrap_or(otherwise);
-        Ok(Self {
-            service: ServiceUrl::parse(&service)?,
-            web: WebUrl::parse(&web)?,
-            caller: Caller::new(login, options),
-        })
+        let web = WebUrl::parse(&web)?;
+        let service = match service {
+            Some(url) => ServiceUrl::parse_for_tool(&url)?,
+            None => ServiceUrl::parse(SERVICE_URL)?.with_fallback(&web),
+        };
+        Ok(Self { service, web, caller: Caller::new(login, options) })
     }
 }
 
@@ -210,11 +214,17 @@ pub struct Caller {
     /// How long a server may stall a write or a response; with `None`, writes never time out.
     pub timeout: Option<Duration>,
     tls: Arc<(ClientTlsOptions, LazyTlsConfig)>,
+    pub(crate) forwarded: ForwardedAddresses,
 }
 
 impl Caller {
     pub fn new(auth: Credentials, options: ClientTlsOptions) -> Self {
-        Self { auth, timeout: None, tls: Arc::new((options, OnceLock::new())) }
+        Self {
+            auth,
+            timeout: None,
+            tls: Arc::new((options, OnceLock::new())),
+            forwarded: ForwardedAddresses::default(),
+        }
     }
 
     /// Token authentication, in plaintext or with one trusted CA.

@@ -1,5 +1,7 @@
 //! HTTP client for the admin API and the playground's control port: authentication, server failover, redirects.
 //!
+//! If the address that a node advertises is unreachable, the server of the user's admin URL forwards the requests to that node.
+//!
 //! Requests never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, not a region's nodes.
 
 mod form;
@@ -7,7 +9,7 @@ mod warning;
 
 pub use form::Form;
 
-use crate::access::{Caller, Security, WebUrl};
+use crate::access::{Caller, DIRECT_CONNECT_TIMEOUT, Security, WebUrl};
 use crate::cause::Cause;
 use crate::exit::Failure;
 use crate::stream::explain_tls;
@@ -31,6 +33,9 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(600);
 const REDIRECTS_MAX: usize = 5;
 /// Well below the time after which servers and load balancers close an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+const FORWARD_PREFIX: &str = "/admin/v2/meridian/forward/";
+/// Set on the response of the node that a forwarded request has named.
+const FORWARDED: &str = "x-meridian-forwarded";
 /// Everything but RFC 3986's unreserved characters.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
@@ -99,8 +104,24 @@ impl From<Response<Bytes>> for HttpResponse {
 #[derive(Clone, Debug)]
 pub struct HttpClient {
     url: WebUrl,
+    /// The user's admin URL. It differs from `url` in a client for another node of the same region.
+    entry: WebUrl,
     caller: Caller,
     client: Client,
+}
+
+/// Why a request got no response.
+enum SendError {
+    /// No server accepted a connection, so the request was not sent.
+    NotConnected(Failure),
+    Other(Failure),
+}
+
+impl From<SendError> for Failure {
+    fn from(error: SendError) -> Self {
+        let (SendError::NotConnected(failure) | SendError::Other(failure)) = error;
+        failure
+    }
 }
 
 /// The parts of a request that stay the same across redirects.
@@ -123,7 +144,13 @@ impl HttpClient {
             idle_timeout: None,
             response_bytes_max: RESPONSE_BYTES_MAX,
         });
-        Self { url, caller, client }
+        Self { entry: url.clone(), url, caller, client }
+    }
+
+    /// A client for another node of the same region, at the address that the node advertises.
+    #[must_use]
+    pub fn for_node(&self, url: WebUrl) -> Self {
+        Self { url, ..self.clone() }
     }
 
     /// Keeps connections for further requests.
@@ -166,7 +193,11 @@ impl HttpClient {
         let mut url = self.url.clone();
         let mut path = path.to_owned();
         for _ in 0..REDIRECTS_MAX {
-            let response = self.send_once(&url, &path, parts).await?;
+            let response = if url == self.entry {
+                self.send_once(&self.client, &url, &path, parts).await?
+            } else {
+                Box::pin(self.send_or_forward(&url, &path, parts)).await?
+            };
             let Some(location) =
                 response.header("location").filter(|_| matches!(response.status, 301 | 302 | 307 | 308))
             else {
@@ -192,31 +223,70 @@ impl HttpClient {
         Err(Failure::refused(format!("{} {path}: more than {REDIRECTS_MAX} redirects", parts.method)))
     }
 
-    async fn send_once(
+    /// Sends a request to an advertised address directly if possible, and otherwise through the entry.
+    async fn send_or_forward(
         &self,
         url: &WebUrl,
         path: &str,
-        RequestParts { method, content_type, body }: RequestParts<'_>,
+        parts: RequestParts<'_>,
     ) -> Result<HttpResponse, Failure> {
-        if let Err(error) = path.parse::<PathAndQuery>() {
-            return Err(Failure::refused(format!("{method} {path}: {error}")));
+        let address = url.servers.join(",");
+        if !self.caller.forwarded.contains(&address) {
+            let config = self.client.config();
+            let connect_timeout = config.connect_timeout.min(DIRECT_CONNECT_TIMEOUT);
+            let impatient = Client::new(Config { connect_timeout, ..config.clone() });
+            match self.send_once(&impatient, url, path, parts).await {
+                Err(SendError::NotConnected(_)) => (),
+                result => return Ok(result?),
+            }
         }
-        let mut last = Failure::unreachable("no server is named");
+
+        let forward_path = format!("{FORWARD_PREFIX}{}{path}", encode(&address));
+        let result = self.send_once(&self.client, &self.entry, &forward_path, parts).await;
+        let was_forwarded = result.as_ref().is_ok_and(|response| response.header(FORWARDED).is_some());
+        self.caller.forwarded.record(&address, was_forwarded);
+        match result {
+            Ok(response) if was_forwarded => Ok(response),
+            Ok(response) if response.status == 502 => Err(Failure::unreachable(format!(
+                "{} {}://{address}{path}: the address is unreachable, and the node of the admin URL {}",
+                parts.method,
+                url.scheme(),
+                response.reason()
+            ))),
+            Ok(response) if response.status != 404 => Ok(response),
+            Err(SendError::Other(failure)) => Err(failure),
+            // The entry is older or gone, or the address belongs to another region. The node may also just be slow.
+            Ok(_) | Err(SendError::NotConnected(_)) => Ok(self.send_once(&self.client, url, path, parts).await?),
+        }
+    }
+
+    async fn send_once(
+        &self,
+        client: &Client,
+        url: &WebUrl,
+        path: &str,
+        RequestParts { method, content_type, body }: RequestParts<'_>,
+    ) -> Result<HttpResponse, SendError> {
+        if let Err(error) = path.parse::<PathAndQuery>() {
+            return Err(SendError::Other(Failure::refused(format!("{method} {path}: {error}"))));
+        }
+        let mut last = SendError::Other(Failure::unreachable("no server is named"));
         for server in &url.servers {
             let target = format!("{}://{server}{path}", url.scheme());
             let unreachable =
                 |error: &dyn std::fmt::Display| Failure::unreachable(format!("{method} {target}: {error}"));
             let mut request = Request::builder().method(method).uri(&target);
-            if let Some(header) = self.caller.auth.header().map_err(Failure::config)? {
+            let authorization = self.caller.auth.header().map_err(|error| SendError::Other(Failure::config(error)))?;
+            if let Some(header) = authorization {
                 request = request.header(AUTHORIZATION, header);
             }
             if !body.is_empty() || matches!(method, "PUT" | "POST") {
                 request = request.header(CONTENT_TYPE, content_type);
             }
             let sent = match request.body(body.clone()) {
-                Ok(request) => self.client.send(request).await,
+                Ok(request) => client.send(request).await,
                 Err(error) => {
-                    last = unreachable(&error);
+                    last = SendError::Other(unreachable(&error));
                     continue;
                 }
             };
@@ -224,12 +294,15 @@ impl HttpClient {
                 Ok(response) => return Ok(response.into()),
                 Err(error) => match error.kind() {
                     // A local configuration error would recur with every server.
-                    ErrorKind::Config => return Err(Failure::config(error)),
-                    ErrorKind::Connect => unreachable(&format!("{error}; is the server running there?")),
-                    ErrorKind::Resolve | ErrorKind::Handshake => unreachable(&error),
+                    ErrorKind::Config => return Err(SendError::Other(Failure::config(error))),
+                    ErrorKind::Connect => {
+                        SendError::NotConnected(unreachable(&format!("{error}; is the server running there?")))
+                    }
+                    ErrorKind::Resolve => SendError::NotConnected(unreachable(&error)),
+                    ErrorKind::Handshake => SendError::Other(unreachable(&error)),
                     // The request may have been executed, so no other server gets it.
                     ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => {
-                        return Err(unreachable(&error));
+                        return Err(SendError::Other(unreachable(&error)));
                     }
                 },
             };

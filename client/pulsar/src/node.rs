@@ -23,13 +23,23 @@ impl NodeClient {
         Self { security: url.security, http: HttpClient::new(url, caller.clone()).with_keep_alive(), caller }
     }
 
-    /// A client with the same credentials for another node, whose address this node supplied.
+    /// A client with the same credentials for another node of this region, whose address this node supplied.
     pub fn other(&self, url: &str) -> Result<Self, Failure> {
+        let url = self.parse_supplied(url)?;
+        Ok(Self { security: url.security, http: self.http.for_node(url), caller: self.caller.clone() })
+    }
+
+    /// Like [`Self::other`], for a node of another region.
+    pub fn other_region(&self, url: &str) -> Result<Self, Failure> {
+        Ok(Self::new(self.parse_supplied(url)?, self.caller.clone()))
+    }
+
+    fn parse_supplied(&self, url: &str) -> Result<WebUrl, Failure> {
         match WebUrl::parse(url)? {
             next if self.security == Security::Tls && next.security == Security::Plaintext => {
                 Err(Failure::refused(format!("{url} is not encrypted: query it with --admin-url if that is intended"))) // I1
             }
-            next => Ok(Self::new(next, self.caller.clone())),
+            next => Ok(next),
         }
     }
 

@@ -17,6 +17,10 @@ impl Stream {
         Self(reader)
     }
 
+    pub fn into_reader(self) -> SocketReader {
+        self.0
+    }
+
     /// Retries `act` whenever the socket is writable, until it returns a value.
     fn poll_write_with<T>(
         &self,

@@ -24,6 +24,7 @@
 //!
 //! **Out of scope**  Sockets, files, addresses, tasks; HTTP (`admin`); the view of nodes and owners (`membership`).
 
+mod addresses;
 mod batching;
 mod broker;
 mod broker_message;
@@ -49,10 +50,11 @@ mod tenant_classes;
 #[cfg(test)]
 mod topic_tests;
 mod topics;
+mod tunnels;
 mod txn_routing;
 mod usage;
-mod zone_proxy;
 
+pub use addresses::{AddressOwner, owner_of_web_address};
 pub use broker::Broker;
 pub use cpu::CpuCharge;
 pub use entry_source::EntrySource;

@@ -25,18 +25,4 @@ impl BrokerContext {
         let crosses_zones = self.zone_of(owner)? != zone;
         (can_use_proxy && !may_leave_region && crosses_zones && self.listeners.own.contains_key(zone)).then_some(zone)
     }
-
-    /// The shard that has this Pulsar address in the listener of any zone. A plaintext client cannot name a TLS port.
-    pub fn shard_at(&self, address: &str, is_tls: bool) -> Option<NodeId> {
-        let view = self.cluster.view().filter(|_| self.options.zone_reads)?;
-        let zones: Vec<_> = self.listeners.own.keys().filter(|name| self.has_zone(name)).collect();
-        view.nodes().flat_map(|(node, ..)| view.shards_of(node)).find(|shard| {
-            let urls = self.urls_of(*shard);
-            let url = if is_tls { urls.tls } else { urls.plain };
-            zones
-                .iter()
-                .filter_map(|zone| self.listeners.url(zone, url.as_deref()?))
-                .any(|own| is_same_address(&own, address))
-        })
-    }
 }

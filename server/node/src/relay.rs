@@ -51,10 +51,11 @@ use wire::frame::RawFrame;
 
 /// The version of the relay protocol, which nodes announce when they connect. Nodes without it announce 0.
 pub const RELAY_VERSION: u32 = 2;
-/// The first version with references, tunnels, and the requests and events of a Kafka fetch.
+/// The first version with references, and with the requests and events of a Kafka fetch.
 const ZONE_READS_VERSION: u32 = 2;
 
-/// The version that a node announces. Without zone reads it is an older one, so that other nodes send it no clients or references.
+/// The version that a node announces. Without zone reads it is an older one, so that other nodes send it no zone's clients and no
+/// references.
 pub fn relay_version(has_zone_reads: bool) -> u32 {
     if has_zone_reads { RELAY_VERSION } else { ZONE_READS_VERSION - 1 }
 }
@@ -128,7 +129,8 @@ impl Relay {
         mut info: ConnInfo,
         fx: &mut Effects<RelayEffect>,
     ) {
-        if !self.has_zone_reads(owner) {
+        // A node that has remote sessions but no tunnels closes the session.
+        if self.versions.get(&owner.node()).is_none_or(|version| *version == 0) {
             return fx.push(RelayEffect::client(tunnel_of(conn), RemoteEvent::Ended(SessionEnd::NotConnected(owner)))); // I2, I3
         }
         let listener = info.listener.take().as_deref().map(str::to_owned);

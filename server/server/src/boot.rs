@@ -22,6 +22,7 @@ use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
 use crate::geo::GeoHandle;
+use crate::http::forwarding::Forwarder;
 use crate::http::pages::Pages;
 use crate::issuers::IssuerClient;
 use crate::listener::Ports;
@@ -186,6 +187,8 @@ impl Server {
         task::spawn(pool.handle(), "data-format", format::watch_for_copies(meta.clone(), config.data.clone()));
         task::spawn(pool.handle(), "protected-namespaces", emptied::keep_list(meta.clone(), identity_dir(&config)));
 
+        let peers = cluster.as_ref().map(|cluster| Arc::clone(&cluster.endpoint));
+        let call_handler = cluster.as_ref().map(|cluster| Arc::clone(&cluster.handler));
         let mut stamps = None;
         let mut view = ViewSync::default();
         if let Some(cluster) = cluster {
@@ -204,7 +207,11 @@ impl Server {
         }
 
         // 11. Clients.
-        let access = ShardAccess { shards: &shards, connections, ports: &listeners.ports, view };
+        let forwarder = Arc::new(Forwarder::new(shards.first().clone(), renderer.clone(), view.clone(), peers));
+        if let Some(handler) = call_handler {
+            handler.set_forwarder(&forwarder);
+        }
+        let access = ShardAccess { shards: &shards, connections, ports: &listeners.ports, view, forwarder };
         let context = HandlerContext::new(access, pool.handle(), pages, renderer, &background.hosts, &config);
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);

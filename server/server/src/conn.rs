@@ -12,6 +12,7 @@ mod inbound;
 mod outbound;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
+use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::load::Load;
 use crate::node_handle::{NodeHandle, ShardInput};
@@ -62,24 +63,51 @@ pub(crate) struct PulsarHandler {
 }
 
 impl ConnectionHandler for Arc<PulsarHandler> {
-    fn serve(&self, incoming: Incoming) -> ConnectionFuture {
-        Box::pin(serve(ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1), incoming, Self::clone(self)))
+    fn serve(&self, Incoming { stream, from, shard, acceptor, pending }: Incoming) -> ConnectionFuture {
+        let handler = Self::clone(self);
+        Box::pin(async move {
+            let new_conn = handler.new_conn(from, Arc::clone(&acceptor));
+            let handshake = Box::pin(acceptor.accept(stream, from));
+            Box::pin(serve(&handler, new_conn, shard, handshake, pending)).await;
+        })
     }
 }
 
-/// Serves a connection until it closes.
+impl PulsarHandler {
+    /// Serves a connection that has switched from HTTP to Pulsar's protocol.
+    pub(crate) async fn serve_upgraded(
+        &self,
+        accepted: AcceptedConn,
+        from: SocketAddr,
+        acceptor: Arc<Acceptor>,
+        pending: UnauthenticatedConn,
+    ) {
+        let new_conn = self.new_conn(from, acceptor);
+        let handshake = std::future::ready(Some(accepted));
+        Box::pin(serve(self, new_conn, 0, handshake, pending)).await;
+    }
+
+    fn new_conn(&self, from: SocketAddr, acceptor: Arc<Acceptor>) -> NewConn {
+        NewConn { conn: ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1), from, acceptor }
+    }
+}
+
+/// Serves a connection to a port of `shard` until it closes.
 async fn serve(
-    conn: ConnId,
-    Incoming { stream, from: peer, shard, acceptor, pending }: Incoming,
-    handler: Arc<PulsarHandler>,
+    handler: &PulsarHandler,
+    new_conn: NewConn,
+    shard: usize,
+    handshake: impl Future<Output = Option<AcceptedConn>>,
+    pending: UnauthenticatedConn,
 ) {
+    let NewConn { conn, from: peer, .. } = new_conn;
     let accept = async {
-        let mut accepted = acceptor.accept(stream, peer).await?;
+        let mut accepted = handshake.await?;
         if shard > 0 || handler.shards.len() == 1 {
             return Some((accepted, BytesMut::new(), shard));
         }
         let (first, port) =
-            tokio::time::timeout(acceptor.timeout, first_frame::read(&mut accepted.reader)).await.ok()??;
+            tokio::time::timeout(new_conn.acceptor.timeout, first_frame::read(&mut accepted.reader)).await.ok()??;
         Some((accepted, first, port.and_then(|port| handler.shard_by_port.get(&port).copied()).unwrap_or(shard)))
     };
     let evicted = pending.evicted();
@@ -89,7 +117,6 @@ async fn serve(
     };
     let Some((AcceptedConn { reader, tls, tls_common_name }, first, shard)) = accepted else { return };
     let context = &handler.shards[shard];
-    let new_conn = NewConn { conn, from: peer, acceptor };
     let write_buffer = WriteBuffer::new(pending);
     let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls, listener: new_conn.acceptor.listener.clone() };
     let opened = tokio::select! {

@@ -3,6 +3,7 @@
 mod client;
 mod dead_peers;
 mod deferred_eof;
+pub(crate) mod forwarding;
 mod header_case;
 mod iceberg;
 mod keep_alive;
@@ -10,6 +11,7 @@ mod legacy_relay;
 mod mqtt_upgrade;
 mod ndjson;
 pub(crate) mod pages;
+mod pulsar_upgrade;
 mod rabbitmq;
 mod schema_registry;
 mod sessions;
@@ -17,7 +19,8 @@ mod shares;
 mod websocket;
 pub(crate) mod worker_calls;
 
-use crate::acceptor::AcceptedConn;
+use crate::acceptor::{AcceptedConn, Acceptor};
+use crate::conn::PulsarHandler;
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming, Ports};
 use crate::metrics::{Encoding, ServerMetrics};
@@ -35,6 +38,7 @@ use axum::middleware::map_response;
 use axum::response::{IntoResponse, Response};
 use dead_peers::AddressPair;
 use deferred_eof::DeferredEof;
+use forwarding::Forwarder;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
@@ -75,28 +79,39 @@ pub(crate) struct HttpHandler {
     renderer: Renderer,
     free_connections: Arc<Semaphore>,
     sessions: SessionRegistry,
-    pages: Option<Arc<dyn Pages>>,
-    /// `None` if MQTT is off.
-    mqtt: Option<Arc<ServiceHandler>>,
+    delegates: Delegates,
     /// Set on the ports of RabbitMQ's management API, which serve nothing else.
     rabbitmq: Option<Arc<rabbitmq::Management>>,
 }
 
+/// The handlers of the paths that belong neither to the admin API nor to a session.
+#[derive(Clone)]
+pub(crate) struct Delegates {
+    /// Handles the paths under `/ui`.
+    pub pages: Option<Arc<dyn Pages>>,
+    pub forwarder: Arc<Forwarder>,
+    /// `None` if MQTT is off.
+    pub mqtt: Option<Arc<ServiceHandler>>,
+    /// For upgrades on the HTTP port. `None` if the plaintext Pulsar port is off.
+    pub pulsar: Option<Arc<PulsarHandler>>,
+    /// For upgrades on the HTTPS port. `None` if the Pulsar TLS port is off.
+    pub pulsar_tls: Option<Arc<PulsarHandler>>,
+}
+
 impl HttpHandler {
-    /// `conns` is the connection id counter of all ports; `pages` handles the paths under `/ui`.
+    /// `conns` is the connection id counter of all ports.
     pub(crate) fn new(
         (shards, view): (&ShardSet, ViewSync),
         message_bytes_max: u32,
         conns: Arc<AtomicU64>,
         renderer: Renderer,
         pool: Handle,
-        pages: Option<Arc<dyn Pages>>,
-        mqtt: Option<Arc<ServiceHandler>>,
+        delegates: Delegates,
     ) -> Self {
         let node = shards.first().clone();
         let sessions = SessionRegistry::new(shards, message_bytes_max, conns, pool);
         let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-        Self { view, node, renderer, free_connections, sessions, pages, mqtt, rabbitmq: None }
+        Self { view, node, renderer, free_connections, sessions, delegates, rabbitmq: None }
     }
 
     pub(crate) fn for_rabbitmq(self, ports: Ports) -> Self {
@@ -145,8 +160,8 @@ struct ConnState {
     pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
     scheme: Scheme,
     tls_common_name: Option<String>,
-    /// The advertised listener that its port belongs to.
-    listener: Option<Arc<str>>,
+    /// Of the connection's port.
+    acceptor: Arc<Acceptor>,
 }
 
 async fn serve_connection(handler: HttpHandler, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
@@ -158,15 +173,7 @@ async fn serve_connection(handler: HttpHandler, Incoming { stream, from, accepto
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
     let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, Arc::clone(&handler.free_connections));
     let pending = Arc::new(Mutex::new(Some(pending)));
-    let state = ConnState {
-        handler,
-        ends: (local, remote),
-        address: from,
-        pending,
-        scheme,
-        tls_common_name,
-        listener: acceptor.listener.clone(),
-    };
+    let state = ConnState { handler, ends: (local, remote), address: from, pending, scheme, tls_common_name, acceptor };
     let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(state);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
     builder.http1().timer(timer).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
@@ -209,12 +216,15 @@ async fn respond(state: ConnState, request: Request) -> Response {
     if request.uri().path() == mqtt_upgrade::PATH {
         return mqtt_upgrade::respond(state, request);
     }
+    if request.uri().path() == pulsar_upgrade::PATH {
+        return pulsar_upgrade::respond(state, request);
+    }
     let request = match state.handler.sessions.try_handle(&state, request).await {
         Ok(response) => return response,
         Err(request) => request,
     };
-    let ConnState { handler, address, pending, scheme, tls_common_name, listener, .. } = state;
-    let HttpHandler { node, renderer, pages, .. } = handler;
+    let ConnState { handler, address, pending, scheme, tls_common_name, acceptor, .. } = state;
+    let HttpHandler { node, renderer, delegates: Delegates { pages, forwarder, .. }, .. } = handler;
     let (parts, body) = request.into_parts();
     let Some(method) = method_of(&parts.method) else {
         return error_response(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
@@ -249,7 +259,10 @@ async fn respond(state: ConnState, request: Request) -> Response {
         query: parts.uri.query().unwrap_or_default().to_owned(),
         peer: address.to_string(),
         host: host.map(str::to_owned),
-        listener: text(LISTENER_NAME).filter(|name| !name.is_empty()).or(listener.as_deref()).map(str::to_owned),
+        listener: text(LISTENER_NAME)
+            .filter(|name| !name.is_empty())
+            .or(acceptor.listener.as_deref())
+            .map(str::to_owned),
         authorization: authorization.map(str::to_owned),
         original_principal: original_principal.map(str::to_owned),
         tls_common_name,
@@ -257,6 +270,9 @@ async fn respond(state: ConnState, request: Request) -> Response {
     };
     if let Err(reason) = schema_registry::select_namespace(&mut request, &parts.headers) {
         return error_response(StatusCode::UNAUTHORIZED, &reason);
+    }
+    if request.path.starts_with(forwarding::PREFIX) {
+        return Box::pin(forwarder.forward(request)).await;
     }
     match pages.filter(|_| pages::is_console_path(&request.path)) {
         Some(pages) => pages.handle(PageRequest::new(request, parts.headers, node, renderer)).await,

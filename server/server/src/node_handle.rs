@@ -69,6 +69,11 @@ pub(crate) enum ShardInput {
         request: HttpRequest,
         reply: oneshot::Sender<HttpResponse>,
     },
+    /// Finds the node that advertises an HTTP address.
+    FindAddress {
+        address: String,
+        reply: oneshot::Sender<Option<broker::AddressOwner>>,
+    },
     JobDone(api::job::JobDone, Option<broker::CpuCharge>),
     /// Another shard of this node has left a batch of messages (`shard::siblings`).
     Mailbox,

@@ -7,8 +7,9 @@ use crate::acceptor::{PortSpec, Protocol};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::{ConnContext, PulsarHandler};
 use crate::handshake_limiter::HandshakeLimits;
+use crate::http::forwarding::Forwarder;
 use crate::http::pages::Pages;
-use crate::http::{self, HttpHandler, Renderer};
+use crate::http::{self, Delegates, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
 use crate::listener::{ConnectionHandler, Ports};
 use crate::postgres::PostgresHandler;
@@ -53,6 +54,7 @@ pub(crate) struct HandlerContext {
     pub pool: Handle,
     pub view: ViewSync,
     pub proxy_protocol: Option<Arc<ProxyProtocol>>,
+    forwarder: Arc<Forwarder>,
     pages: Option<Arc<dyn Pages>>,
     renderer: Renderer,
     hosts: Arc<Hosts>,
@@ -66,6 +68,7 @@ pub(crate) struct ShardAccess<'a> {
     pub connections: Vec<ConnContext>,
     pub ports: &'a [Ports],
     pub view: ViewSync,
+    pub forwarder: Arc<Forwarder>,
 }
 
 impl HandlerContext {
@@ -77,7 +80,7 @@ impl HandlerContext {
         hosts: &Arc<Hosts>,
         config: &ServerConfig,
     ) -> Self {
-        let ShardAccess { shards, connections, ports, view } = access;
+        let ShardAccess { shards, connections, ports, view, forwarder } = access;
         let node_ports = ports[0].clone();
         let ports =
             ports.iter().enumerate().flat_map(|(shard, ports)| ports.0.iter().map(move |port| (port.1.port(), shard)));
@@ -90,6 +93,7 @@ impl HandlerContext {
             pool: pool.clone(),
             view,
             proxy_protocol: ProxyProtocol::new(&config.trusted_proxies, &renderer.metrics).map(Arc::new),
+            forwarder,
             pages,
             renderer,
             hosts: Arc::clone(hosts),
@@ -100,16 +104,30 @@ impl HandlerContext {
 
     fn http_handler(&self) -> HttpHandler {
         let Self { shards, connections, last_conn_id, pool, pages, renderer, .. } = self;
-        let mqtt = self.has_mqtt_port.then(|| self.service_handler(Kind::Mqtt));
+        let pulsar_if_open = |port: &PortSpec| self.node_ports.get(port.ready_key).map(|_| self.pulsar_handler());
+        let delegates = Delegates {
+            pages: pages.clone(),
+            forwarder: Arc::clone(&self.forwarder),
+            mqtt: self.has_mqtt_port.then(|| self.service_handler(Kind::Mqtt)),
+            pulsar: pulsar_if_open(&PULSAR.protocol.plain),
+            pulsar_tls: pulsar_if_open(&PULSAR.protocol.tls),
+        };
         HttpHandler::new(
             (shards, self.view.clone()),
             connections[0].message_bytes_max,
             Arc::clone(last_conn_id),
             renderer.clone(),
             pool.clone(),
-            pages.clone(),
-            mqtt,
+            delegates,
         )
+    }
+
+    fn pulsar_handler(&self) -> Arc<PulsarHandler> {
+        Arc::new(PulsarHandler {
+            shards: self.connections.clone(),
+            shard_by_port: self.shard_by_port.clone(),
+            last_conn_id: Arc::clone(&self.last_conn_id),
+        })
     }
 
     fn service_handler(&self, kind: Kind) -> Arc<ServiceHandler> {
@@ -151,13 +169,7 @@ pub(crate) static PULSAR: Registration = Registration {
     // High enough for all clients reconnecting after a restart.
     handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
     tls_config: ServerTls::clone,
-    handler: |context| {
-        Arc::new(Arc::new(PulsarHandler {
-            shards: context.connections.clone(),
-            shard_by_port: context.shard_by_port.clone(),
-            last_conn_id: Arc::clone(&context.last_conn_id),
-        }))
-    },
+    handler: |context| Arc::new(context.pulsar_handler()),
 };
 
 pub(crate) static HTTP: Registration = Registration {

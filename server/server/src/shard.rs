@@ -365,6 +365,10 @@ impl Shard {
                 self.replies.insert(id, reply);
                 self.feed(now, Input::Http { id, request });
             }
+            ShardInput::FindAddress { address, reply } => {
+                // The client may have disconnected.
+                let _ = reply.send(broker::owner_of_web_address(self.node.broker().core(), &address));
+            }
             ShardInput::Mailbox => {
                 for input in self.siblings.receive() {
                     self.handle_input(ShardInput::Node(input));

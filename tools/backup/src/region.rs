@@ -47,7 +47,8 @@ pub(super) struct Region {
     /// Readers do not request the super user's backup exemption from tenant limits.
     pub(super) apply_tenant_limits: bool,
     proxy: Option<ServiceUrl>,
-    security: Security,
+    /// Forwards the connections to nodes whose own addresses are unreachable.
+    admin_port: ServiceUrl,
     caller: Caller,
 }
 
@@ -55,7 +56,7 @@ impl Region {
     /// No retries, so that a wrong address or credential fails at once. `tenant` is one that the caller may administer.
     pub(super) async fn discover(options: &RegionOptions, tenant: Option<&TenantName>) -> Result<Self, Failure> {
         let access = options.connection.resolve()?;
-        let security = access.web.security;
+        let admin_port = ServiceUrl::of_admin_port(&access.web);
         let caller = access.caller.clone().with_timeout(RETRY_TIMEOUT / 2);
         let api_once = Api::new(HttpClient::new(access.web.clone(), access.caller.clone()));
         let api = Api::new(HttpClient::new(access.web, access.caller));
@@ -69,7 +70,7 @@ impl Region {
             let needs = "a tenant needs one of its admins; a whole region and a new tenant need a super user";
             return Err(Failure::refused(response.reason()).hint(needs));
         };
-        let proxy = options.proxy_url.as_deref().map(ServiceUrl::parse).transpose()?;
+        let proxy = options.proxy_url.as_deref().map(ServiceUrl::parse_for_tool).transpose()?;
         let jobs = options.jobs.into();
         let apply_tenant_limits = options.apply_tenant_limits;
         Ok(Self {
@@ -79,7 +80,7 @@ impl Region {
             jobs,
             apply_tenant_limits,
             proxy,
-            security,
+            admin_port,
             caller,
         })
     }
@@ -230,10 +231,13 @@ impl Region {
         // Never downgrade from TLS to plaintext.
         let url = owner["brokerUrl"]
             .as_str()
-            .filter(|_| self.security == Security::Plaintext)
+            .filter(|_| self.admin_port.security == Security::Plaintext)
             .or_else(|| owner["brokerUrlTls"].as_str());
         match url {
-            Some(url) => Client::new(&ServiceUrl::parse(url)?, &self.caller).connect().await.map_err(classify_error),
+            Some(url) => {
+                let client = Client::new(&self.admin_port, &self.caller);
+                client.connect_to_node(&ServiceUrl::parse(url)?).await.map_err(classify_error)
+            }
             None if owner.is_null() => Err(Failure::unreachable("no server owns it")),
             None => Err(Failure::config("its server has no TLS port: give a plaintext one with --service-url")),
         }

@@ -68,8 +68,8 @@ pub struct ConnectionArgs {
 /// Flags of commands that use the Pulsar protocol.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct ServiceArgs {
-    /// Address of a server, pulsar://host:port or pulsar+ssl://host:port [env: MERIDIAN_SERVICE_URL]
-    /// [default: pulsar://127.0.0.1:6650]
+    /// Address of a server, pulsar://host:port or pulsar+ssl://host:port, or its admin URL [env: MERIDIAN_SERVICE_URL]
+    /// [default: pulsar://127.0.0.1:6650, then the admin URL]
     #[arg(long, help_heading = HEADING, value_name = "URL")]
     service_url: Option<String>,
     #[command(flatten)]

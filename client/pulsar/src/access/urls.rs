@@ -15,6 +15,10 @@ pub enum Security {
 pub struct ServiceUrl {
     pub security: Security,
     servers: Vec<String>,
+    /// The servers are admin ports, which switch to Pulsar's protocol on request.
+    pub(crate) is_admin_port: bool,
+    /// Tried if none of the servers can be reached.
+    pub(crate) fallback: Option<Box<Self>>,
 }
 
 impl ServiceUrl {
@@ -33,12 +37,32 @@ impl ServiceUrl {
                 return Err(ClientError::Unsupported(reason));
             }
         };
-        Ok(Self { security, servers: servers(&without_scheme(text, rest), port) })
+        Ok(Self { security, servers: servers(&without_scheme(text, rest), port), is_admin_port: false, fallback: None })
+    }
+
+    /// Like [`Self::parse`], but also accepts an admin URL.
+    ///
+    /// # Errors
+    /// If the URL is invalid.
+    pub fn parse_for_tool(text: &str) -> Result<Self, Failure> {
+        match text.trim().split_once("://") {
+            Some(("http" | "https", _)) => Ok(Self::of_admin_port(&WebUrl::parse(text)?)),
+            _ => Ok(Self::parse(text)?),
+        }
+    }
+
+    /// Pulsar's protocol through the admin API's port.
+    pub fn of_admin_port(url: &WebUrl) -> Self {
+        Self { security: url.security, servers: url.servers.clone(), is_admin_port: true, fallback: None }
+    }
+
+    pub(super) fn with_fallback(self, admin_url: &WebUrl) -> Self {
+        Self { fallback: Some(Box::new(Self::of_admin_port(admin_url))), ..self }
     }
 
     /// One URL per server.
     pub fn each(&self) -> impl Iterator<Item = Self> {
-        self.servers.iter().map(|server| Self { security: self.security, servers: vec![server.clone()] })
+        self.servers.iter().map(|server| Self { servers: vec![server.clone()], fallback: None, ..*self })
     }
 
     pub fn has_several(&self) -> bool {
@@ -53,7 +77,12 @@ impl ServiceUrl {
 
 impl std::fmt::Display for ServiceUrl {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let scheme = if self.security == Security::Tls { "pulsar+ssl" } else { "pulsar" };
+        let scheme = match (self.is_admin_port, self.security) {
+            (false, Security::Plaintext) => "pulsar",
+            (false, Security::Tls) => "pulsar+ssl",
+            (true, Security::Plaintext) => "http",
+            (true, Security::Tls) => "https",
+        };
         write!(f, "{scheme}://{}", self.authority())
     }
 }

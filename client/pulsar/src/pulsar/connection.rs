@@ -6,9 +6,10 @@ use super::Position;
 use super::routes::{HANDSHAKE, Reply, Routes};
 use super::settings::{Mode, Settings, choose_url};
 use super::socket::Socket;
-use crate::access::ServiceUrl;
+use super::upgrade;
+use crate::access::{Caller, ServiceUrl};
 use crate::error::ClientError;
-use crate::stream;
+use crate::stream::{self, Stream};
 use crate::task::lock;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -33,28 +34,32 @@ pub struct Connection {
     timeout: Option<Duration>,
     /// The node behind the address, if that is a proxy.
     pub(super) behind: Option<String>,
+    /// The server is a Meridian node, and not a broker or proxy of Apache Pulsar.
+    pub(super) is_meridian: bool,
     /// The largest message that the server accepts.
     pub(super) message_bytes_max: usize,
 }
 
 impl Connection {
-    /// `limit` covers connecting and the handshake together; in a worker, it applies to each.
+    /// `limit` covers connecting and the handshake together; in a worker, it applies to each. A server that accepts no
+    /// connection within a shorter `connect_limit` counts as unreachable.
     pub(super) async fn open(
         url: &ServiceUrl,
         behind: Option<String>,
         settings: &Arc<Settings>,
         limit: Duration,
+        connect_limit: Duration,
     ) -> Result<Self, ClientError> {
         let caller = lock(&settings.caller).clone();
         let is_worker = settings.mode == Mode::Worker;
         let started = tokio::time::Instant::now();
         let stream = match &settings.dialer {
-            Some(dial) => timeout(limit, dial(url.clone())).await,
-            None => timeout(limit, Box::pin(stream::connect(&url.authority(), url.security, &caller))).await,
+            Some(dial) => timeout(connect_limit, dial(url.clone())).await,
+            None => timeout(connect_limit, Box::pin(connect(url, &caller))).await,
         };
         let stream = match stream {
             Ok(stream) => stream,
-            Err(elapsed) if is_worker => Err(elapsed.into()),
+            Err(elapsed) if is_worker || connect_limit < limit => Err(elapsed.into()),
             Err(_) => return Err(ClientError::Timeout(limit.as_secs())),
         };
         let stream = stream.map_err(|error| match error.kind() {
@@ -73,13 +78,15 @@ impl Connection {
         };
         let (socket, task) = Socket::spawn(stream, url.clone(), Arc::clone(settings));
         let last_id = AtomicU64::new(HANDSHAKE);
-        let mut connection = Self { socket, task, last_id, timeout: caller.timeout, behind, message_bytes_max: 0 };
+        let mut connection =
+            Self { socket, task, last_id, timeout: caller.timeout, behind, is_meridian: false, message_bytes_max: 0 };
         let left = if is_worker { limit } else { limit.saturating_sub(started.elapsed()) };
         let response = match connection.request(HANDSHAKE, connect, left).await {
             Err(ClientError::Timeout(_)) => return Err(ClientError::Timeout(limit.as_secs())),
             response => response?,
         };
         let Command::Connected(connected) = response else { return Err(ClientError::unexpected()) };
+        connection.is_meridian = connected.server_version.contains("Meridian");
         connection.message_bytes_max =
             connected.max_message_size.and_then(|size| size.try_into().ok()).unwrap_or(5 << 20);
         Ok(connection)
@@ -169,6 +176,15 @@ impl Connection {
         };
         response
     }
+}
+
+async fn connect(url: &ServiceUrl, caller: &Caller) -> std::io::Result<Stream> {
+    let authority = url.authority();
+    let mut stream = stream::connect(&authority, url.security, caller).await?;
+    if url.is_admin_port {
+        upgrade::request(&mut stream, &authority).await?;
+    }
+    Ok(stream)
 }
 
 impl std::fmt::Debug for Connection {

@@ -3,7 +3,7 @@
 use super::connection::{Connection, REQUEST_TIMEOUT};
 use super::schema;
 use super::settings::{Dialer, Mode, Settings, choose_url};
-use crate::access::{Caller, Credentials, ServiceUrl};
+use crate::access::{Caller, Credentials, DIRECT_CONNECT_TIMEOUT, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
 use crate::notice::Notice;
@@ -39,6 +39,8 @@ pub struct Client {
     url: ServiceUrl,
     settings: Arc<Settings>,
     pool: Arc<tokio::sync::Mutex<Pool>>,
+    /// Held while choosing the route to a node, so that concurrent lookups wait for an unreachable address only once.
+    routing: Arc<tokio::sync::Mutex<()>>,
     /// `None` if a lookup over the tenant's quota fails at once.
     quota_wait: Option<Arc<QuotaWait>>,
     pub(super) quota_role: Option<Arc<str>>,
@@ -93,7 +95,7 @@ impl Client {
     fn with_mode(mode: Mode, url: ServiceUrl, caller: Caller, dialer: Option<Dialer>) -> Self {
         let settings = Arc::new(Settings { mode, caller: Mutex::new(caller), dialer });
         let quota_wait = Some(Arc::new(QuotaWait { last_admitted: Mutex::new(clock::now()), notice: Once::new() }));
-        Self { url, settings, pool: Arc::default(), quota_wait, quota_role: None }
+        Self { url, settings, pool: Arc::default(), routing: Arc::default(), quota_wait, quota_role: None }
     }
 
     /// For a super user that reads on behalf of `role`: its consumers count in that role's quotas.
@@ -119,6 +121,16 @@ impl Client {
 
     /// An open connection to one of the servers of `url`, or a new one to the first that accepts it.
     async fn connect_to(&self, url: &ServiceUrl, behind: Option<String>) -> Result<Arc<Connection>, ClientError> {
+        self.connect_within(url, behind, Duration::MAX).await
+    }
+
+    /// Like [`Self::connect_to`], but a server that accepts no connection within `connect_limit` counts as unreachable.
+    async fn connect_within(
+        &self,
+        url: &ServiceUrl,
+        behind: Option<String>,
+        connect_limit: Duration,
+    ) -> Result<Arc<Connection>, ClientError> {
         let mut pool = self.pool.lock().await;
         pool.remove_closed();
         if let Some(open) =
@@ -133,7 +145,8 @@ impl Client {
         };
         let mut result = Err(ClientError::Closed);
         for node in url.each() {
-            result = Box::pin(Connection::open(&node, behind.clone(), &self.settings, limit)).await.map(Arc::new);
+            let opening = Connection::open(&node, behind.clone(), &self.settings, limit, connect_limit.min(limit));
+            result = Box::pin(opening).await.map(Arc::new);
             match result {
                 Ok(_) => break,
                 // A later server's error would hide the one that the user has to fix.
@@ -154,7 +167,42 @@ impl Client {
         {
             return Ok(Arc::clone(open));
         }
-        self.connect_to(&self.url, None).await
+        let result = self.connect_to(&self.url, None).await;
+        if let (Err(ClientError::Unreachable { .. }), Some(fallback)) = (&result, &self.url.fallback) {
+            match self.connect_within(fallback, None, FAILOVER_TIMEOUT).await {
+                Err(ClientError::Unreachable { .. }) => (),
+                other => return other,
+            }
+        }
+        result
+    }
+
+    /// A connection to the node that advertises `node`. If that address is unreachable, a server of the service URL forwards it.
+    pub async fn connect_to_node(&self, node: &ServiceUrl) -> Result<Arc<Connection>, ClientError> {
+        Box::pin(self.connect_or_forward(node, &self.url)).await
+    }
+
+    /// Connects to an advertised address directly if possible, and otherwise through a server of `entry`.
+    async fn connect_or_forward(&self, node: &ServiceUrl, entry: &ServiceUrl) -> Result<Arc<Connection>, ClientError> {
+        let _routing = self.routing.lock().await;
+        let address = node.authority();
+        let forwarded = lock(&self.settings.caller).forwarded.clone();
+        if !forwarded.contains(&address) {
+            match self.connect_within(node, None, DIRECT_CONNECT_TIMEOUT).await {
+                Err(ClientError::Unreachable { .. }) => (),
+                other => return other,
+            }
+        }
+
+        let result = self.connect_to(entry, Some(address.clone())).await;
+        forwarded.record(&address, result.is_ok());
+        match result {
+            // The server is older, the address belongs to another region, or the node is down. The node may also just be slow.
+            Err(error) if error.is(ServerError::NotAllowedError) || error.is_disconnect() => {
+                self.connect_to(node, None).await
+            }
+            other => other,
+        }
     }
 
     /// Replaces all connections with a new one, which closes their producers and consumers.
@@ -238,10 +286,14 @@ impl Client {
                 response.broker_service_url_tls.as_deref(),
                 response.broker_service_url.as_deref(),
             );
-            if !response.proxy_through_service_url() {
+            if response.proxy_through_service_url() {
+                if self.settings.dialer.is_some() {
+                    connection = self.connect_to(&self.url, Some(node?.authority())).await?;
+                }
+            } else if self.mode() == Mode::Tool && connection.is_meridian {
+                connection = Box::pin(self.connect_or_forward(&node?, connection.url())).await?;
+            } else {
                 connection = self.connect_to(&node?, None).await?;
-            } else if self.settings.dialer.is_some() {
-                connection = self.connect_to(&self.url, Some(node?.authority())).await?;
             }
             if response.response() == LookupType::Connect {
                 return Ok(connection);

@@ -40,6 +40,7 @@ mod subscriber;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod upgrade;
 
 pub use batch::{Batch, Batcher};
 pub use connection::Connection;

@@ -7,6 +7,7 @@ pub(crate) mod issuer_keys;
 mod relayed;
 mod renewal;
 
+use crate::addresses::is_advertised_as;
 use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
 use crate::session::authentication::issuer_keys::{KeyWaiters, PendingAuth};
 use crate::session::env::SessionEnv;
@@ -19,7 +20,6 @@ use api::request::{ClientRequest, ConnectRequest, Credentials};
 use auth::{AuthError, RefreshSupport, ScramHash};
 use base::ErrorClass;
 use context::BrokerContext;
-use context::zone_proxy::is_same_address;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
 
@@ -268,8 +268,7 @@ impl Authentication {
 /// Whether a client's proxy target, usually `host:port`, is this node's own address.
 fn is_own_address(wanted: &str, core: &BrokerContext) -> bool {
     let BrokerUrls { plain, tls } = &core.options.urls;
-    plain.iter().chain(tls).any(|own| is_same_address(own, wanted))
-        || [false, true].into_iter().any(|is_tls| core.shard_at(wanted, is_tls) == Some(core.options.node))
+    plain.iter().chain(tls).any(|own| is_advertised_as(core, own, wanted))
 }
 
 /// The error code for an authentication error; clients retry only after `NotReady`.

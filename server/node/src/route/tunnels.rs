@@ -1,4 +1,4 @@
-//! Routing of Pulsar connections that use this node as a proxy (ADR 0057).
+//! Routing of Pulsar connections that use this node as a proxy (ADR 0057, ADR 0070).
 //!
 //! **Invariants**
 //! - I1  a tunnelled connection has a session only in the owner's broker, which authenticates it and applies all limits.
@@ -11,7 +11,7 @@ use base::Now;
 
 /// Passes the input of a tunnelled connection to the relay, and returns any other.
 pub(super) fn forward(node: &mut Node, now: Now, input: ClientInput, out: &mut Vec<Output>) -> Option<ClientInput> {
-    if !node.broker.core().options.zone_reads {
+    if node.view().is_none() {
         return Some(input);
     }
     if let ClientInput::Frames { conn, frames } = &input

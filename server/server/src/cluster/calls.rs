@@ -1,6 +1,6 @@
 //! Encoding of node-to-node calls: metadata messages, join status and node id requests.
 //!
-//! A call is a tag byte followed by either a metadata message as `meta` encodes it, or JSON.
+//! A call is a tag byte followed by a metadata message as `meta` encodes it, JSON, or an admin request of `http::forwarding`.
 
 use super::bootstrap::JoinStatus;
 use base::error_text::NOT_UNDERSTOOD;
@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 /// First byte of a call.
 const META: u8 = 1;
 const CLUSTER: u8 = 2;
+const ADMIN: u8 = crate::http::forwarding::CALL_TAG;
 
 /// A decoded call.
 #[derive(Debug)]
@@ -20,6 +21,8 @@ pub(crate) enum Call {
     /// For the metadata store.
     Meta(Bytes),
     Cluster(ClusterCall),
+    /// A client's admin request that another node forwards.
+    Admin(Bytes),
 }
 
 /// A request from a node that is bootstrapping, joining, restarting or comparing clocks.
@@ -108,6 +111,7 @@ pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
     let content = bytes.split_off(bytes.len().min(1));
     match bytes.first() {
         Some(&META) => Ok(Call::Meta(content)),
+        Some(&ADMIN) => Ok(Call::Admin(content)),
         Some(&CLUSTER) => {
             serde_json::from_slice(&content).map(Call::Cluster).map_err(|error| format!("{NOT_UNDERSTOOD}: {error}"))
         }

@@ -8,6 +8,7 @@ use super::bootstrap::JoinStatus;
 use super::calls::{Call, ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode, encode_response};
 use super::stamps;
 use crate::clock;
+use crate::http::forwarding::Forwarder;
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use membership::{NodeRecord, ROLES_FORMAT};
@@ -15,11 +16,12 @@ use meta::{MetaHandle, PeerRequest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use net::peer::{CallFuture, CallHandler};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock, Weak};
 use tenancy::keys;
 use tenancy::keys::Key;
 
 const META_UNAVAILABLE: &str = "the region's metadata is unavailable; retry later";
+const STILL_STARTING: &str = "this node is still starting; retry later";
 
 /// Handles peer calls. Until the metadata store is open, only the join status is available.
 #[derive(Debug)]
@@ -29,11 +31,19 @@ pub(crate) struct ClusterHandler {
     /// Set once the node has an id.
     member: OnceLock<()>,
     ready: OnceLock<()>,
+    /// Weak, because it holds the endpoint that holds this handler.
+    forwarder: OnceLock<Weak<Forwarder>>,
 }
 
 impl ClusterHandler {
     pub(crate) fn new(region: RegionName) -> Self {
-        Self { region, meta: OnceLock::new(), member: OnceLock::new(), ready: OnceLock::new() }
+        Self {
+            region,
+            meta: OnceLock::new(),
+            member: OnceLock::new(),
+            ready: OnceLock::new(),
+            forwarder: OnceLock::new(),
+        }
     }
 
     /// Marks this node as a member, which stops other nodes from bootstrapping a new region with it.
@@ -50,6 +60,10 @@ impl ClusterHandler {
         let _ = self.meta.set(meta);
     }
 
+    pub(crate) fn set_forwarder(&self, forwarder: &Arc<Forwarder>) {
+        let _ = self.forwarder.set(Arc::downgrade(forwarder));
+    }
+
     async fn dispatch(&self, bytes: Bytes) -> Result<Bytes, String> {
         match decode(bytes)? {
             Call::Meta(message) => {
@@ -61,6 +75,10 @@ impl ClusterHandler {
                 let response = self.meta()?.handle_peer_request(request).await;
                 let response = response.map_err(|error| error.to_string())?;
                 response.encode().map(Bytes::from).map_err(|error| error.to_string())
+            }
+            Call::Admin(request) => {
+                let forwarder = self.forwarder.get().and_then(Weak::upgrade).ok_or(STILL_STARTING)?;
+                Box::pin(forwarder.handle_call(request)).await
             }
             Call::Cluster(ClusterCall::Standing) => {
                 let standing = if self.member.get().is_some() { JoinStatus::Member } else { JoinStatus::Empty };
@@ -98,7 +116,7 @@ impl ClusterHandler {
     }
 
     fn meta(&self) -> Result<&MetaHandle, String> {
-        self.meta.get().ok_or_else(|| "this node is still starting; retry later".to_owned())
+        self.meta.get().ok_or_else(|| STILL_STARTING.to_owned())
     }
 }
 

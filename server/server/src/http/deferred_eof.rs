@@ -18,6 +18,10 @@ impl<S> DeferredEof<S> {
     pub(super) fn new(stream: S) -> Self {
         Self { stream, has_ended: false }
     }
+
+    pub(super) fn into_inner(self) -> S {
+        self.stream
+    }
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for DeferredEof<S> {

@@ -22,7 +22,7 @@ const KEY_SUFFIX: &str = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
 pub(super) fn respond(state: ConnState, mut request: Request) -> Response {
     let head = read_head(&state, ConnId(0), &request);
-    let Some(handler) = state.handler.mqtt else {
+    let Some(handler) = state.handler.delegates.mqtt else {
         return error_response(StatusCode::NOT_FOUND, "MQTT is off; start the server with --mqtt-port");
     };
     let headers = request.headers();

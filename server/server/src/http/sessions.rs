@@ -126,7 +126,7 @@ impl SessionRegistry {
             peer: peer.address.to_string(),
             tls_common_name: peer.tls_common_name.clone(),
             tls,
-            listener: peer.listener.clone(),
+            listener: peer.acceptor.listener.clone(),
         };
         let (reply, result) = oneshot::channel();
         let session_request =

@@ -77,7 +77,9 @@ impl Step {
             ShardInput::Peer(..) | ShardInput::Mailbox | ShardInput::Node(Input::Shard { .. }) => {
                 ("peer", Source::Node)
             }
-            ShardInput::Node(_) | ShardInput::JobDone(..) | ShardInput::Shutdown => ("other", Source::Node),
+            ShardInput::Node(_) | ShardInput::FindAddress { .. } | ShardInput::JobDone(..) | ShardInput::Shutdown => {
+                ("other", Source::Node)
+            }
         };
         Self { kind, source }
     }

@@ -54,14 +54,27 @@ fn the_owner_handles_the_handshake_and_frames_wait_behind_a_missing_body() {
 }
 
 #[test]
-fn a_node_without_zone_reads_gets_no_tunnel_and_no_client_is_proxied_while_it_is_connected() {
+fn no_lookup_names_a_proxy_while_a_node_without_zone_reads_is_connected() {
     let mut pair = Pair::new();
     pair.input(ORIGIN, RelayInput::PeerUp { node: NodeId(5), version: RELAY_VERSION });
     assert_eq!(pair.relays[0].zone_peers().len(), 2);
     pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: 1 });
+    assert!(pair.relays[0].zone_peers().is_empty());
+}
+
+#[test]
+fn a_tunnel_needs_remote_sessions_but_no_zone_reads() {
+    let mut pair = Pair::new();
+    pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: 1 });
+    open(&mut pair);
+    pair.deliver();
+    assert!(matches!(pair.inputs[..], [ClientInput::Opened { .. }, ClientInput::Frames { .. }]));
+
+    let mut pair = Pair::new();
+    pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: 0 });
     open(&mut pair);
     pair.assert_ended("not connected");
-    assert!(pair.frames.is_empty() && pair.relays[0].zone_peers().is_empty(), "Relay I3");
+    assert!(pair.frames.is_empty(), "Relay I3");
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! Recognizes the Pulsar connections that the relay tunnels to another shard (ADR 0057).
+//! Recognizes the Pulsar connections that the relay tunnels to another shard (ADR 0057, ADR 0070).
 
+use crate::addresses::shard_at;
 use crate::broker::Broker;
 use crate::session::table::Phase;
 use api::client::{ConnId, ConnInfo};
@@ -25,7 +26,7 @@ impl Broker {
         let session = self.sessions.get(&conn).filter(|session| matches!(session.phase, Phase::Handshaking { .. }))?;
         let decoded = self.sessions.protocol?.decode(frame.clone(), now.wall_ms);
         let Decoded::Request(ClientRequest::Connect(connect)) = decoded else { return None };
-        let shard = self.core.shard_at(connect.target_broker.as_deref()?, session.info.tls)?;
+        let shard = shard_at(&self.core, connect.target_broker.as_deref()?, session.info.tls)?;
         (shard != self.core.options.node).then(|| (shard, session.info.clone()))
     }
 }
