@@ -18,7 +18,7 @@
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
-//! /emptied/T/N                    /replaced-nodes/ID
+//! /emptied/T/N                    /replaced-nodes/ID               /removed-regions
 //! /users/T/NAME                   /default-quotas                  /private-metrics
 //! /acls/T/N/EFFECT/ROLE/RESOURCE/PATTERN/OPERATION/NAME[/EXCHANGE]
 //! /table-files/live/T/N/ID         /table-files/deleted/T/N/ID      /deleted-tenants/T

@@ -1,4 +1,4 @@
-//! Recognizes the Pulsar connections that the relay tunnels to another shard (ADR 0057, ADR 0070).
+//! Recognizes the Pulsar connections that the relay tunnels to another shard (ADR 0057, ADR 0067).
 
 use crate::addresses::shard_at;
 use crate::broker::Broker;

@@ -1,4 +1,4 @@
-//! Routing of Pulsar connections that use this node as a proxy (ADR 0057, ADR 0070).
+//! Routing of Pulsar connections that use this node as a proxy (ADR 0057, ADR 0067).
 //!
 //! **Invariants**
 //! - I1  a tunnelled connection has a session only in the owner's broker, which authenticates it and applies all limits.
