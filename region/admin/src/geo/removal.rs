@@ -12,11 +12,11 @@
 use crate::cluster::clusters::require_no_voter;
 use crate::cluster::placement;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, decode_or_default, edit_record, edit_record_then, put_json};
+use crate::handler::record::{Edit, decode, decode_or_default, edit_record_then, get_record, meta_error, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json, no_content};
 use base::{NamespaceName, RegionId, RegionName, TenantName, TopicName};
-use meta_api::Write;
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use tenancy::region_removal::{self, OnlyRegion, RemovalPlan};
@@ -201,11 +201,18 @@ fn apply(context: &Context<'_>, region: RegionName, plan: RemovalPlan) -> Next {
     let namespaces = plan.namespaces.into_iter().map(Subject::Namespace);
     let tenants = plan.tenants.into_iter().map(Subject::Tenant);
     let subjects: Vec<_> = topics.chain(namespaces).chain(tenants).take(REQUEST_RECORDS).collect();
-    change_next(region, subjects.into_iter(), remaining)
+    change_next(context, region, subjects.into_iter(), remaining)
 }
 
-fn change_next(region: RegionName, mut subjects: std::vec::IntoIter<Subject>, remaining: usize) -> Next {
-    let Some(subject) = subjects.next() else { return finish(region, remaining) };
+fn change_next(
+    context: &Context<'_>,
+    region: RegionName,
+    mut subjects: std::vec::IntoIter<Subject>,
+    remaining: usize,
+) -> Next {
+    let Some(subject) = subjects.next() else {
+        return finish(context, region, remaining);
+    };
     let edit = {
         let region = region.clone();
         let subject = subject.clone();
@@ -215,20 +222,27 @@ fn change_next(region: RegionName, mut subjects: std::vec::IntoIter<Subject>, re
             Ok(Edit { compare: Vec::new(), writes: Vec::from_iter(write), response: no_content() })
         }
     };
-    edit_record_then(subject.key(), edit, move |_, _| change_next(region, subjects, remaining))
+    edit_record_then(subject.key(), edit, move |context, _| change_next(context, region, subjects, remaining))
 }
 
 /// Responds, and records the removal if no record remains (I3).
-fn finish(region: RegionName, remaining: usize) -> Next {
-    edit_record(REMOVED_KEY.to_owned(), move |context, found| {
-        let mut writes = Vec::new();
-        let number = context.directory().cluster(&region).and_then(|data| data.number);
-        if let Some(number) = number.filter(|_| remaining == 0) {
-            let mut removed: RemovedRegions = decode_or_default(found, REMOVED_KEY)?;
-            removed.insert(region.clone(), number);
-            writes.push(put_json(REMOVED_KEY.to_owned(), &removed)?);
-        }
-        Ok(Edit { compare: Vec::new(), writes, response: json(&serde_json::json!({ "remaining": remaining })) })
+fn finish(context: &Context<'_>, region: RegionName, remaining: usize) -> Next {
+    let response = json(&serde_json::json!({ "remaining": remaining }));
+    let number = context.directory().cluster(&region).and_then(|data| data.number);
+    let Some(number) = number.filter(|_| remaining == 0) else { return Ok(Step::Reply(response)) };
+
+    // No broker watches this key, so `edit_record` would wait in vain for the change to become visible.
+    get_record(REMOVED_KEY.to_owned(), move |_, found| {
+        let stored = found.as_ref().map(|found| found.value.as_ref());
+        let mut removed: RemovedRegions = decode_or_default(stored, REMOVED_KEY)?;
+        removed.insert(region, number);
+        let compare = vec![Compare::unchanged(REMOVED_KEY.to_owned(), found.map(|found| found.version))];
+        let writes = vec![put_json(REMOVED_KEY.to_owned(), &removed)?];
+        Step::meta(MetaRequest::Txn { compare, writes }, move |_, outcome| match outcome {
+            MetaResponse::Committed { .. } => Ok(Step::Reply(response)),
+            MetaResponse::Conflict { .. } => Err(ApiError::new(409, "another region is being removed: try again")),
+            other => Err(meta_error(REMOVED_KEY, other)),
+        })
     })
 }
 
