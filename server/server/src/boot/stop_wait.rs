@@ -7,7 +7,8 @@ use crate::node_handle::ShardInput;
 use crate::notify;
 use crate::signals::Signals;
 use node::Input;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
