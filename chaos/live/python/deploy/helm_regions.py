@@ -19,7 +19,6 @@ import pulsar
 import yaml
 from geo.proxied_regions import CONFIG, find_haproxy
 from geo.proxy_clients import KAFKA_SETTINGS
-from geo.witness import PROBE
 from helm_chart import CHART, HELM, HOSTNAME, IMAGE, POD_NAME, helm, target_ports
 from kafka.kafka_clients import TIMEOUT, Clients
 from pods import Pod, one, step_apart
@@ -27,7 +26,10 @@ from region import QUIET, run, until
 from services.fixtures import Mqtt, amqp_channel, amqp_take
 
 EXAMPLE = CHART.parent / "two-regions"
-LOGIN = "admin@public/default"
+NAMESPACE = "acme/orders"
+LOGIN = f"admin@{NAMESPACE}"
+PULSAR_TOPIC = f"{NAMESPACE}/pulsar"
+PROBE = f"/readyz/primary/{NAMESPACE}"
 type Manifest = dict[str, Any]
 
 
@@ -135,11 +137,11 @@ class OneAddressClients:
         return Mqtt(1883, client_id, clean=False, prepare=log_in, SessionExpiryInterval=3600)
 
     def amqp(self) -> pika.adapters.blocking_connection.BlockingChannel:
-        return amqp_channel(5672, login=(LOGIN, self.password))
+        return amqp_channel(5672, NAMESPACE, login=(LOGIN, self.password))
 
     def subscribe(self) -> None:
         with self.pulsar_client() as client:
-            client.subscribe("pulsar", "app")
+            client.subscribe(PULSAR_TOPIC, "app")
         self.kafka().create("kafka")
         with self.mqtt("subscriber") as subscriber:
             assert not subscriber.subscribe("mqtt").is_failure
@@ -149,7 +151,7 @@ class OneAddressClients:
 
     def publish(self, payload: bytes) -> None:
         with self.pulsar_client() as client:
-            client.create_producer("pulsar").send(payload)
+            client.create_producer(PULSAR_TOPIC).send(payload)
         self.kafka().send("kafka", [{"value": payload}])
         with self.mqtt("publisher") as publisher:
             assert not publisher.publish("mqtt", payload).is_failure
@@ -160,7 +162,7 @@ class OneAddressClients:
     def receive(self, count: int) -> dict[str, list[bytes]]:
         received = {"kafka": [record.value() for record in self.kafka().read("kafka")]}
         with self.pulsar_client() as client:
-            consumer = client.subscribe("pulsar", "app")
+            consumer = client.subscribe(PULSAR_TOPIC, "app")
             received["pulsar"] = [consumer.receive(TIMEOUT * 1000).data() for _ in range(count)]
         with self.mqtt("subscriber") as subscriber:
             received["mqtt"] = [message.payload for message in subscriber.take(count)]
@@ -180,7 +182,9 @@ def connect_and_protect(east_url: str, west_url: str, witness: KubernetesCluster
     said = must("geo", "connect", "--admin-url", east_url, "--peer-admin-url", west_url, "-o", "json")
     assert said.count("-quic.east.example.com:6660") == 3 and "cluster.local" not in said, said
     must("geo", "add-witness", "--admin-url", east_url, "--url", f"http://{witness.pods[0].address}:8080")
-    protection = ("--namespace", "public/default", "--primary", "east", "--standby", "west", "--auto-failover", "5s")
+    must("admin", "tenants", "create", "acme", "--admin-url", east_url)
+    must("admin", "namespaces", "create", NAMESPACE, "--admin-url", east_url)
+    protection = ("--namespace", NAMESPACE, "--primary", "east", "--standby", "west", "--auto-failover", "5s")
     must("geo", "protect", "--admin-url", east_url, *protection)
 
 
@@ -223,14 +227,14 @@ def main(folder: Path) -> None:
         east_url, west_url = (f"http://{name}:8080" for name in bootstrap.values())
         connect_and_protect(east_url, west_url, witness)
 
-        start_haproxy(stack, CONFIG, folder / "proxy.log", bootstrap | {"NAMESPACE": "public/default"})
+        start_haproxy(stack, CONFIG, folder / "proxy.log", bootstrap | {"NAMESPACE": NAMESPACE})
         until("the proxy has found the standby", lambda: "primary/west-1 is DOWN" in (folder / "proxy.log").read_text())
         clients = OneAddressClients(token)
         clients.subscribe()
         replace_gateway(west)
         clients.publish(b"before")
         # The standby redirects this client to an address that it can reach.
-        must("produce", "redirected", "-m", "hello", "--service-url", f"pulsar://{bootstrap['WEST_1']}:6650")
+        must("produce", f"{NAMESPACE}/redirected", "-m", "hello", "--service-url", f"pulsar://{bootstrap['WEST_1']}:6650")
         until("west has everything", lambda: is_ready(east_url, "west"), 90)
 
         for pod in east.pods:
