@@ -6,7 +6,7 @@
 //! - I1  a partition's batches reach its topic in the order of their requests.
 //! - I2  every batch gets exactly one outcome: the topic responds in order, or closes the producer.
 //! - I3  one step decompresses at most one batch, so a request full of small bombs does not hold its thread.
-//! - I4  if a producer's first batch here is lost with its partition, the batches in flight behind it fail too. The topic accepts
+//! - I4  if an idempotent batch is lost with its partition, the batches in flight behind it fail too. The topic accepts
 //!   any sequence from an unknown producer, and a gap from one that has failed over, so they would overtake the retry.
 //!   Batches fail until the sequence numbers stop rising: a client begins each retry with its oldest batch. That need not be the
 //!   lost one, which another node may have stored meanwhile.
@@ -54,7 +54,7 @@ struct Pending {
 }
 
 /// Where a batch's outcome goes: the request's number, and the indexes in its response.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 struct Slot {
     request: u64,
     topic: usize,
@@ -111,8 +111,6 @@ struct Producer {
     slots: VecDeque<(Slot, Bytes)>,
     /// From the topic's last refusal of a record.
     rules: Option<RecordRules>,
-    /// The slot and sequence number of the first idempotent batch, or of the last one that restarted at 0.
-    first_batch: Option<(Slot, u32)>,
 }
 
 impl Producer {
@@ -140,7 +138,7 @@ pub(crate) struct Producers {
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
-    /// The partitions whose first batch was lost, with its sequence number or that of the last batch that failed behind it (I4).
+    /// The partitions that have lost batches, with their lowest sequence number or that of the last batch that failed behind it (I4).
     blocked: BTreeMap<(String, i32), u32>,
     /// The rest of the newest request.
     unchecked: VecDeque<Unchecked>,
@@ -269,11 +267,6 @@ impl Producers {
     fn publish(&mut self, id: u64, batch: Checked, slot: Slot, out: &mut Output) {
         let Some(producer) = self.by_id.get_mut(&id) else { return };
         producer.slots.push_back((slot, batch.body.clone()));
-        if let Some(sequence) = first_sequence(&batch.body)
-            && (sequence == 0 || producer.first_batch.is_none())
-        {
-            producer.first_batch = Some((slot, sequence));
-        }
         producer.unsent.push_back(batch); // I1
         producer.flush(id, &mut self.tasks, out);
     }
@@ -335,7 +328,7 @@ impl Producers {
     }
 
     fn remove(&mut self, id: u64, error: Error) {
-        let Some(Producer { topic, index, slots, first_batch, .. }) = self.by_id.remove(&id) else { return };
+        let Some(Producer { topic, index, slots, .. }) = self.by_id.remove(&id) else { return };
         if let Some(ids) = self.ids.get_mut(&topic) {
             let was_listed = ids.remove(&index).is_some();
             if was_listed && ids.is_empty() {
@@ -343,8 +336,7 @@ impl Producers {
             }
         }
         if error.kind.is_retriable()
-            && let Some((first, sequence)) = first_batch
-            && slots.iter().any(|(slot, _)| *slot == first)
+            && let Some(sequence) = slots.iter().filter_map(|(_, body)| first_sequence(body)).min()
         {
             if self.blocked.len() >= HANDLES_MAX {
                 self.blocked.pop_first();

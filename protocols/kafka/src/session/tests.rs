@@ -306,6 +306,22 @@ fn a_batch_does_not_overtake_the_lost_first_batch_of_its_producer() {
 }
 
 #[test]
+fn a_batch_does_not_overtake_a_lost_batch_that_follows_a_confirmed_one() {
+    let numbered = |first| produce_as(0, Some(ProducerSequence { producer_id: 7, epoch: 0, first, records: 1 }));
+    let mut session = active();
+    let effects = send(&mut session, &numbered(0));
+    let producer_id = open_producer(&mut session, &effects);
+    // If this is the receipt of a duplicate after a failover, the topic still accepts a gap.
+    event(&mut session, ClientEvent::OffsetReceipt { producer_id, offset: Some(0), append_ms: None });
+    send(&mut session, &numbered(1));
+    event(&mut session, ClientEvent::ProducerClosed { producer_id });
+
+    assert_eq!(receipts(&send(&mut session, &numbered(2))), [(0, Code::NotLeaderOrFollower.code(), -1)], "produce I4");
+    let effects = send(&mut session, &numbered(1));
+    open_producer(&mut session, &effects);
+}
+
+#[test]
 fn a_producer_that_returns_from_another_node_continues_with_its_oldest_batch() {
     let numbered = |first| produce_as(0, Some(ProducerSequence { producer_id: 7, epoch: 0, first, records: 1 }));
     let refused = [(0, Code::NotLeaderOrFollower.code(), -1)];
