@@ -394,6 +394,13 @@ fn the_last_message_stays_visible_when_a_primary_is_lost_just_after_an_abort() {
 }
 
 #[test]
+fn a_kafka_batch_keeps_its_place_after_a_duplicate_and_a_freed_ledger_lowers_the_last_message() {
+    for seed in [1970, 1996] {
+        assert_passes(Kind::System.pinned_options(seed, &Pins::default()), "system");
+    }
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

@@ -230,8 +230,10 @@ impl Consumer {
             return Err(unexpected(&frame.command));
         };
         let sub = self.subscription.key.clone();
+        let acknowledged = response.consumer_mark_delete_position.as_ref().map(position);
         let position = position(&response.last_message_id);
-        Ok(LastId { sub, position, request_step, step: frame.stamp.step })
+        let is_acknowledged = acknowledged >= Some(position);
+        Ok(LastId { sub, position, is_acknowledged, request_step, step: frame.stamp.step })
     }
 }
 

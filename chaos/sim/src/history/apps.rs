@@ -119,6 +119,8 @@ pub struct Report {
 pub struct LastId {
     pub sub: SubKey,
     pub position: Position,
+    /// The response also says that the subscription has acknowledged everything up to there.
+    pub is_acknowledged: bool,
     pub request_step: u64,
     pub step: u64,
 }

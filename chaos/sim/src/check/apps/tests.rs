@@ -59,7 +59,13 @@ fn transactions() -> AppHistory {
         messages: [0, 0, 1].map(|txn| Published { txn: Some(txn), ..published(10) }).into(),
         txns: vec![txn(0, Outcome::Committed, 20), txn(1, Outcome::Aborted, 20), consuming],
         received: audits.iter().flat_map(|sub| [received(sub.clone(), 0, 30), received(sub.clone(), 1, 31)]).collect(),
-        last_ids: vec![LastId { sub: sub(0, AUDIT), position: at(1), request_step: 35, step: 36 }],
+        last_ids: vec![LastId {
+            sub: sub(0, AUDIT),
+            position: at(1),
+            is_acknowledged: false,
+            request_step: 35,
+            step: 36,
+        }],
         input: Some(sub(0, "loop")),
         complete: audits.clone().into(),
         ordered: audits.into(),
@@ -108,9 +114,30 @@ fn an_input_that_is_consumed_twice_or_never_is_found() {
 #[test]
 fn a_last_message_id_that_is_aborted_open_or_too_old_is_found() {
     assert_eq!(broken(transactions(), |history| history.last_ids[0].position = at(2)), "T5");
-    let early = LastId { sub: sub(0, AUDIT), position: at(1), request_step: 14, step: 15 };
+    let early = LastId { sub: sub(0, AUDIT), position: at(1), is_acknowledged: false, request_step: 14, step: 15 };
     assert_eq!(broken(transactions(), |history| history.last_ids.push(early)), "T5");
     assert_eq!(broken(transactions(), |history| history.last_ids[0].position = at(0)), "T6");
+}
+
+#[test]
+fn a_last_message_id_may_precede_only_a_ledger_that_all_subscriptions_have_got() {
+    let free = |history: &mut AppHistory| {
+        let later = history.received.iter_mut().filter(|one| one.message == 1);
+        later.for_each(|one| one.position.ledger.0 += 1);
+        history.last_ids[0].position = at(0);
+        history.last_ids[0].is_acknowledged = true;
+    };
+    let mut history = transactions();
+    free(&mut history);
+    assert!(super::transactions::check_last_ids(&history).is_empty());
+
+    let mut unacknowledged = transactions();
+    free(&mut unacknowledged);
+    unacknowledged.last_ids[0].is_acknowledged = false;
+    assert_eq!(super::transactions::check_last_ids(&unacknowledged).len(), 1);
+
+    history.received.push(received(sub(0, "slow"), 0, 30));
+    assert_eq!(super::transactions::check_last_ids(&history).len(), 1);
 }
 
 /// Key `a`: message 1 wins although its clock went back, and region 1's message 2 loses. Key `b` is written and deleted.
@@ -242,7 +269,13 @@ fn a_last_id_from_a_former_owner_is_found() {
     let history = AppHistory {
         messages: vec![published(1), Published { receipt, ..published(10) }],
         received: vec![received(sub(0, AUDIT), 0, 5)],
-        last_ids: vec![LastId { sub: sub(0, AUDIT), position: at(0), request_step: 15, step: 30 }],
+        last_ids: vec![LastId {
+            sub: sub(0, AUDIT),
+            position: at(0),
+            is_acknowledged: false,
+            request_step: 15,
+            step: 30,
+        }],
         ..AppHistory::default()
     };
     assert_eq!(broken(history, |history| history.last_ids[0].request_step = 25), "M4");

@@ -6,10 +6,10 @@
 //! - T3  a region gives out each transaction id once.
 //! - T4  exactly one committed transaction consumes each visible input message.
 //! - T5  the last message id names no entry, or one that consumers could get at that moment.
-//! - T6  the last message id is not before a message that the subscription had already got.
+//! - T6  the last message id is not before a message that the subscription had already got, unless its ledger may have been freed.
 //! - T7  with exact copies, the final log has the results of an input at most as often as it has that input, whatever a failover has cut off.
 
-use crate::history::apps::{AppHistory, FINAL_READER, LastId, MessageNumber, Outcome, TxnNumber};
+use crate::history::apps::{AppHistory, FINAL_READER, LastId, MessageNumber, Outcome, Received, TxnNumber};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why consumers must not see a message in this step.
@@ -81,10 +81,19 @@ pub(super) fn check_final_results(history: &AppHistory) -> Vec<String> {
     doubled.collect()
 }
 
+/// A ledger that every subscription has acknowledged is freed, even if an earlier one stays (`managed::freeing`).
+fn may_be_freed(history: &AppHistory, later: &Received, last: &LastId) -> bool {
+    let earlier = history.received.iter().filter(|one| one.sub.topic == last.sub.topic && one.step < last.step);
+    let subscriptions: BTreeSet<_> = earlier.clone().map(|one| &one.sub.name).collect();
+    let receivers: BTreeSet<_> = earlier.filter(|one| one.message == later.message).map(|one| &one.sub.name).collect();
+    last.is_acknowledged && later.position.ledger > last.position.ledger && receivers == subscriptions
+}
+
 pub(super) fn check_last_ids(history: &AppHistory) -> Vec<String> {
     let wrong = |last: &LastId| {
         let mut own = history.received.iter().filter(|one| one.sub == last.sub);
-        if let Some(later) = own.clone().find(|one| one.position > last.position && one.step < last.request_step) {
+        let mut later = own.clone().filter(|one| one.position > last.position && one.step < last.request_step);
+        if let Some(later) = later.find(|one| !may_be_freed(history, one, last)) {
             return Some(format!("T6: {last:?} is before {later:?}"));
         }
         let reason = match own.find(|one| one.position == last.position) {
