@@ -70,6 +70,13 @@ pub fn is_still_joining(text: &str) -> bool {
     text.ends_with(STILL_JOINING)
 }
 
+/// The error for a metadata message of a node that a recovery of the region has given up.
+pub const EXCLUDED: &str = "the region was recovered without this node";
+
+pub fn is_excluded(text: &str) -> bool {
+    text == EXCLUDED
+}
+
 /// The reason with which a region closes a replication link that it suspends.
 pub const LINK_SUSPENDED: &str = "the topic is inactive in this region";
 

@@ -19,6 +19,7 @@
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
 //! /emptied/T/N                    /replaced-nodes/ID               /removed-regions
+//! /left-disks/HEX                 /recovery
 //! /users/T/NAME                   /default-quotas                  /private-metrics
 //! /acls/T/N/EFFECT/ROLE/RESOURCE/PATTERN/OPERATION/NAME[/EXCHANGE]
 //! /table-files/live/T/N/ID         /table-files/deleted/T/N/ID      /deleted-tenants/T
@@ -107,6 +108,8 @@ pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
 pub const DEFAULT_QUOTAS: &str = "/default-quotas";
 /// Absent in a region that an older version founded, whose `/metrics` stays open by default.
 pub const PRIVATE_METRICS: &str = "/private-metrics";
+/// The region's latest recovery from a lost majority.
+pub const RECOVERY: &str = "/recovery";
 /// All counters.
 pub const COUNTERS: &str = "/counters/";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.
@@ -487,9 +490,14 @@ pub fn cookie_key(cookie: u64) -> String {
     format!("{COOKIES}{cookie:016x}")
 }
 
-/// Exists for a node that the region has removed because another one replaced it.
+/// Exists for a node that the region has removed by itself, because it has left or another one has replaced it.
 pub fn replaced_key(node: NodeId) -> String {
     format!("/replaced-nodes/{node}")
+}
+
+/// Exists for the disk of a node that has left the region, all of whose entries are on other nodes.
+pub fn left_key(cookie: u64) -> String {
+    format!("/left-disks/{cookie:016x}")
 }
 
 /// A counter that a running node increments every few seconds, here and on its disk, to detect a stale disk copy.

@@ -19,7 +19,7 @@ const FAILURES_MAX: u64 = 5;
 /// How much of a violation is printed in a list of failures.
 const SUMMARY_CHARS: usize = 500;
 /// A campaign has one run of each of these kinds per so many cluster runs.
-const CLUSTER_SHARES: [(Kind, u64); 8] = [
+const CLUSTER_SHARES: [(Kind, u64); 9] = [
     (Kind::Takeover, 4),
     (Kind::Reset, 16),
     (Kind::Variant(Variant::Shards), 12),
@@ -28,6 +28,7 @@ const CLUSTER_SHARES: [(Kind, u64); 8] = [
     (Kind::Variant(Variant::Elections), 72),
     (Kind::Variant(Variant::Repair), 36),
     (Kind::Variant(Variant::Large), 360),
+    (Kind::Variant(Variant::Operations), 72),
 ];
 /// A campaign has one `system` run per so many runs of another composed kind.
 const SYSTEM_SHARE: u64 = 4;

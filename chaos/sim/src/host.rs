@@ -233,6 +233,15 @@ impl Host {
         self.storage = Storage::new(options.scale.map_or(1, |scale| scale.disks));
     }
 
+    /// Makes a stopped host another node, on empty disks.
+    pub(crate) fn become_node(&mut self, node: NodeId, options: &Options) {
+        self.wipe(options);
+        self.node = node;
+        self.snapshot = None;
+        self.current_storage = None;
+        self.is_lost = false;
+    }
+
     /// Undoes `install_snapshot`.
     fn restore_current_disk(&mut self) {
         if let Some(disk) = self.current_storage.take() {
@@ -397,7 +406,11 @@ pub(crate) fn render_body(body: HttpBody) -> Bytes {
     match body {
         HttpBody::Whole(bytes) => bytes,
         HttpBody::Report(report) => report.write(&ProcessUsage::default).into(),
-        HttpBody::Compressed(_) | HttpBody::Metrics(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
+        HttpBody::Compressed(_)
+        | HttpBody::Metrics(_)
+        | HttpBody::StoreCheck
+        | HttpBody::Recovery(_)
+        | HttpBody::Worker(_) => {
             unreachable!("sim: no client requests such a body")
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::bugs::Bug;
 use crate::history::{BundleOwner, NodeIncarnation};
-use crate::options::{MEMORY_QUOTA_BYTES, NAMESPACE, OTHER_TENANT, Options, REGIONS_MAX, TenantLimit};
+use crate::options::{MEMORY_QUOTA_BYTES, NAMESPACE, OTHER_TENANT, Options, REGIONS_MAX, TenantLimit, Variant};
 use crate::queue::{SECOND, Time};
 use crate::tcp::{KAFKA_SHARD_PORTS, Protocol};
 use base::{LedgerId, NamespaceName, NodeId, RegionId, RegionName, TenantName, TopicName};
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use ledger::LedgerMetadata;
 use membership::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tenancy::keys::Key;
 use tenancy::{AutoFailover, FailoverSettings, GeoDurability, StorageClass};
 use tenancy::{
@@ -126,20 +126,53 @@ impl Region {
     fn create_nodes(&mut self, index: usize, options: &Options) {
         if options.nodes > 1 {
             for node in (1..=options.nodes_in(index)).map(NodeId) {
-                let record = NodeRecord {
-                    cookie: node.0,
-                    zone: options.zone_of(node.0),
-                    role: options.role_of(node),
-                    data_format: options.data_format(),
-                    newest_format: Some(entry::DATA_FORMAT_NEWEST),
-                    pulsar_url: url_of(&self.name, node),
-                    http_url: format!("http://{}-{}:8080", self.name, node.0),
-                    kafka_address: options.composition.map(|_| kafka_address(&self.name, node, None)),
-                    ..NodeRecord::default()
-                };
-                self.put(keys::node_key(node), &record);
+                self.create_node(node, node.0, options);
             }
         }
+        if options.is(Variant::Operations) {
+            self.put(keys::NODE_COUNTER.to_owned(), &options.nodes_in(index));
+        }
+    }
+
+    /// Registers a node on an empty disk of this machine, as `server::cluster` does, and returns its id.
+    pub(crate) fn join(&mut self, machine: u64, options: &Options) -> NodeId {
+        let reserve = MetaRequest::Reserve { key: keys::NODE_COUNTER.to_owned(), by: 1 };
+        let MetaResponse::Reserved { first } = self.apply(&reserve) else {
+            unreachable!("sim: the counter of nodes is a counter");
+        };
+        let node = NodeId(first + 1);
+        self.create_node(node, machine, options);
+        node
+    }
+
+    fn create_node(&mut self, node: NodeId, machine: u64, options: &Options) {
+        let record = NodeRecord {
+            cookie: node.0,
+            // Only replacements need it, and it would change the traces of other pinned seeds.
+            peer_address: if options.is(Variant::Operations) {
+                format!("machine-{machine}:6655")
+            } else {
+                String::new()
+            },
+            zone: options.zone_of(machine),
+            role: options.role_of(node),
+            data_format: options.data_format(),
+            newest_format: Some(entry::DATA_FORMAT_NEWEST),
+            pulsar_url: url_of(&self.name, node),
+            http_url: format!("http://{}-{}:8080", self.name, node.0),
+            kafka_address: options.composition.map(|_| kafka_address(&self.name, node, None)),
+            ..NodeRecord::default()
+        };
+        self.put(keys::node_key(node), &record);
+    }
+
+    /// All registered nodes.
+    pub(crate) fn nodes(&self) -> BTreeMap<NodeId, NodeRecord> {
+        let nodes = self.meta.iter_prefix(keys::NODES).filter_map(|(key, found)| match Key::parse(key)? {
+            Key::Node(node) => Some((node, NodeRecord::decode(&found.value)?)),
+            _ => None,
+        });
+        nodes.collect()
     }
 
     /// Stores the cluster record of the region or witness `other`, which is in the place `index`.
@@ -402,15 +435,15 @@ impl Region {
             return Some(record.incarnation);
         }
         let is_stale = bug == Some(Bug::ShardListStale) && record.shards.len() > setup.shards.len();
-        let record = NodeRecord {
+        let mut record = NodeRecord {
             incarnation: record.incarnation + 1,
-            draining: false,
             partitioned: false,
             shards: if is_stale { record.shards } else { setup.shards.clone() },
             gateways: setup.gateways,
             newest_format: Some(setup.newest_format),
             ..record
         };
+        record.cancel_stop();
         let writes = vec![Write::Put { key, value: record.encode() }];
         self.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
         Some(record.incarnation)

@@ -278,6 +278,12 @@ fn several_nodes_repair_the_ledgers_of_a_lost_one() {
 }
 
 #[test]
+fn nodes_are_replaced_scaled_and_recovered_without_a_loss() {
+    let paths = [Path::NodeReplaced, Path::ScaledDown, Path::ScaledUp, Path::MajorityRecovered];
+    assert_reaches(Kind::Variant(Variant::Operations), &paths);
+}
+
+#[test]
 fn a_tenant_at_its_memory_quota_is_refused_and_loses_nothing() {
     let refusals = [Path::MqttRefused, Path::AmqpRefused, Path::KafkaRefused];
     assert_reaches(Kind::Memory, &[&refusals[..], &[Path::CrashAwaitingMemory, Path::FailoverAwaitingMemory]].concat());

@@ -72,6 +72,7 @@ pub(super) async fn perform(
         Action::OffloadStatus => offload::status(api, &request).await?,
         Action::OffloadThresholds => offload::thresholds(api, &request).await?,
         Action::Recover => recovery::recover(api, &request).await?,
+        Action::RecoverRegion => return super::lost_majority::recover(api, &request, form).await,
         Action::ListTopics => list_topics(api, &request.path, request.text("domain")).await?,
         Action::CreatePartitions => create_partitions(api, request).await?,
         Action::DeleteTopics => delete_topics(api, &request).await?,

@@ -11,6 +11,7 @@ mod functions;
 mod help;
 mod kafka_groups;
 mod listings;
+mod lost_majority;
 pub(crate) mod man;
 pub(crate) mod manifest;
 mod messages;

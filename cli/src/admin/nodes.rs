@@ -32,6 +32,9 @@ fn note(node: &Value) -> Option<String> {
     if let Some(successor) = node["replacedBy"].as_u64() {
         return Some(format!("replaced by {successor}"));
     }
+    if node["leaving"] == true {
+        return Some("leaving the region".to_owned());
+    }
     if node["up"] != true || node["draining"] == true {
         return None;
     }

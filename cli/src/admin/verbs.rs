@@ -161,6 +161,8 @@ pub(super) enum Action {
     OffloadStatus,
     /// Searches for lost data, and records it after a confirmation.
     Recover,
+    /// Shows what a recovery from a lost majority loses, and applies it after a confirmation.
+    RecoverRegion,
     OffloadThresholds,
     ListTopics,
     CreatePartitions,

@@ -160,7 +160,7 @@ fn quorum(facts: &Facts) -> Finding {
     match leader {
         _ if up < majority => Problem
             .of("quorum", format!("{votes}, which is not a majority: topics are unavailable"))
-            .remedy("start the nodes that are down"),
+            .remedy("start the nodes that are down; if their disks are lost, see `meridian admin cluster recover`"),
         None => Problem
             .of("quorum", format!("{votes}, and none of them leads"))
             .remedy("check again in a moment; if it lasts, see whether nodes reach each other's peer_port"),

@@ -258,6 +258,7 @@ export interface Member {
   up: boolean;
   draining: boolean;
   awaitsStop?: boolean;
+  leaving?: boolean;
   notReady?: string | null;
   replacedBy?: number | null;
   role?: "all" | "broker" | "storage";

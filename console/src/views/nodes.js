@@ -20,6 +20,7 @@ const shardsOf = ({ shards }) =>
 /** @param {NodeRow} row */
 function stateOf(row) {
   if (!row.up) return state("bad", row.replacedBy ? `Replaced by ${row.replacedBy}` : "Down");
+  if (row.leaving) return state("warn", "Leaving the region");
   if (row.draining) return state("warn", "Draining");
   if (row.awaitsStop) return state("warn", "Waiting to stop");
   if (row.notReady) return html`${state("warn", "Not ready")} <span class="dim extra">because ${row.notReady}</span>`;

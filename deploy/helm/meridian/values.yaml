@@ -24,6 +24,9 @@ meridian:
   # How long a pod that is evicted, upgraded or deleted keeps serving while the region would lose its majority or too many replicas
   # without it. This is added to broker.gracePeriod. With 0, a pod stops at once.
   stopWaitSeconds: 604800
+  # A pod that is scaled away first has its entries copied and its vote moved, during that wait. For this, a Role lets the pods'
+  # ServiceAccount read the replica count of their StatefulSet. Set it to false if you may not create Roles.
+  drainOnScaleDown: true
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
   # For clients outside the Kubernetes cluster: a bootstrap Service, and one Service per pod: Pulsar from 7000 and Kafka from 7200

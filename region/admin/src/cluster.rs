@@ -8,6 +8,7 @@ pub(crate) mod last_replica;
 pub(crate) mod nodes;
 pub(crate) mod placement;
 pub(crate) mod probes;
+pub(crate) mod recovery;
 pub(crate) mod revocations;
 pub(crate) mod settings;
 pub(crate) mod stopping;

@@ -77,6 +77,8 @@ pub enum HttpBody {
     Report(Report),
     /// The result of a check of the object store, which the I/O layer has yet to run.
     StoreCheck,
+    /// The report of a recovery of the region, which the I/O layer has yet to run.
+    Recovery(crate::RecoveryRequest),
     /// The response of a call that the I/O layer has yet to complete.
     Worker(Box<worker_call::WorkerCall>),
 }
@@ -86,7 +88,12 @@ impl HttpBody {
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Compressed(_) | Self::Metrics(_) | Self::Report(_) | Self::StoreCheck | Self::Worker(_) => &[],
+            Self::Compressed(_)
+            | Self::Metrics(_)
+            | Self::Report(_)
+            | Self::StoreCheck
+            | Self::Recovery(_)
+            | Self::Worker(_) => &[],
         }
     }
 }

@@ -38,6 +38,8 @@ mod transactions;
 mod unsupported;
 mod workers;
 
+pub use cluster::recovery::{RECOVERY_PATH, RecoveryPlan, RecoveryReport, RecoveryRequest};
+pub use cluster::stopping::StopKind;
 pub use http::compressed::CompressedPayload;
 pub use http::report::Report;
 pub use http::worker_call::{RelayedRequest, WorkerCall};

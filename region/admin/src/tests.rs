@@ -29,6 +29,7 @@ mod policy_input;
 mod primaries;
 mod protection;
 mod quotas;
+mod recovery;
 mod region;
 mod region_removal;
 mod restore;

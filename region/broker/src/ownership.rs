@@ -335,7 +335,7 @@ fn refresh_bookies(env: &mut BundleEnv<'_>) {
     let Ownership::Shared(view) = &core.cluster else { return };
     let bookies: Vec<NodeId> = view.open_bookies().collect();
     let zones = view.zones().collect();
-    let nodes = view.bookies().count();
+    let nodes = view.region_size();
     if bookies == core.bookies && zones == core.zones && nodes == core.nodes {
         return;
     }

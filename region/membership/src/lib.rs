@@ -14,6 +14,7 @@ mod fixture;
 mod gateways;
 mod isolation;
 mod records;
+mod recovery;
 mod role;
 mod shards;
 mod stop_check;
@@ -29,6 +30,7 @@ pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
 pub use records::{
     AliveRecord, ListenerAddresses, NodeFaults, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of,
 };
+pub use recovery::RecoveryRecord;
 pub use role::{NodeRole, ROLES_FORMAT};
 pub use shards::default_bundles;
 pub use stop_check::{StopCheck, StopObstacle};
@@ -36,4 +38,4 @@ pub use view::{
     Assignment, BundleId, NodeFault, NotReady, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES,
     View, ViewChange, written_values,
 };
-pub use voters::target_voters;
+pub use voters::{Members, NodeHealth, VoterChange, target_voters};

@@ -75,6 +75,9 @@ pub struct NodeRecord {
     /// The node was asked to stop, and serves until the region can do without it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub awaits_stop: bool,
+    /// The node was scaled away. It gives up its vote and its entries before it stops, and is then removed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_leaving: bool,
     /// Another node has this one's address, and all of its entries that had a second replica.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_replaced: bool,
@@ -86,9 +89,13 @@ pub struct NodeRecord {
     pub listeners: ListenerAddresses,
     #[serde(skip_serializing_if = "NodeRole::is_all")]
     pub role: NodeRole,
-    /// An operator drains the node's bookie: it gets no new entries, and its replicas are copied to others.
+    /// The node's bookie is being drained: it gets no new entries, and its replicas are copied to others.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retiring: bool,
+    /// Set when the node survives a lost majority: ledgers get as many replicas as in a region of this size, although the lost nodes
+    /// are no longer registered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region_size_min: Option<u8>,
     /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub usage_id: Option<NodeId>,
@@ -142,6 +149,21 @@ impl NodeRecord {
             writes.push(Write::Put { key: format!("{}{id}", keys::FREE_USAGE_IDS), value: id.into() });
         }
         writes
+    }
+
+    /// Takes back what a request to stop has recorded, as a new start does.
+    pub fn cancel_stop(&mut self) {
+        self.draining = false;
+        self.awaits_stop = false;
+        self.cancel_leaving();
+    }
+
+    /// Lets a node that was leaving vote and take entries again.
+    pub fn cancel_leaving(&mut self) {
+        if self.is_leaving {
+            self.is_leaving = false;
+            self.retiring = false;
+        }
     }
 
     /// Whether both are nodes with data at one address. Only one of them can run, so the other's disk was probably replaced.

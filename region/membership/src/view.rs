@@ -238,6 +238,12 @@ impl View {
         self.nodes().filter(|(_, record, _)| record.role.stores())
     }
 
+    /// The number of storage nodes that limits the replicas of a ledger.
+    pub fn region_size(&self) -> usize {
+        let recorded = self.bookies().filter_map(|(_, record, _)| record.region_size_min).max();
+        self.bookies().count().max(recorded.map_or(0, usize::from))
+    }
+
     /// The registered nodes without the brokers that are down, which the region does not miss.
     pub fn expected_nodes(&self) -> impl Iterator<Item = (NodeId, &NodeRecord, u64)> {
         self.nodes().filter(|(node, record, _)| record.role.stores() || self.alive(*node).is_some())

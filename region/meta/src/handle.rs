@@ -1,5 +1,6 @@
 //! The client handle of the metadata store.
 
+pub(crate) mod forced_membership;
 mod peer_handler;
 pub(crate) mod status;
 
@@ -20,6 +21,7 @@ use crate::requests::read_queue::{ReadIndexError, ReadSender};
 use crate::requests::write_queue::{WriteCounters, WriteSender};
 use crate::state::applied::SharedApplied;
 use crate::state::watch::{Watch, WatchClosed};
+use crate::storage::shared_log::SharedLog;
 use crate::storage::snapshots::Snapshots;
 use crate::storage::vote_floor::VoteFloor;
 use crate::storage::wal::WalCounters;
@@ -40,6 +42,7 @@ pub(crate) struct HandleParts {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) applied: SharedApplied,
+    pub(crate) log: SharedLog,
     pub(crate) apply_ahead: Arc<ApplyAhead>,
     pub(crate) leader_tracker: LeaderTracker,
     pub(crate) write_sender: WriteSender,
@@ -98,6 +101,11 @@ impl MetaHandle {
             Err(ReadIndexError::Behind) => self.read_at_leader(request).await,
             Err(cause) => MetaResponse::Unavailable { reason: cause.to_string() },
         }
+    }
+
+    /// Serves a read from what this node has applied. It needs no majority, and may be stale.
+    pub fn read_local(&self, request: &MetaRequest) -> MetaResponse {
+        self.parts.read(request)
     }
 
     /// Proposes a write only if this node is the leader: it is never forwarded, and does not queue behind this node's forwarded

@@ -39,6 +39,7 @@ mod store;
 pub use election::leader_tracker::MetaRole;
 pub use election::role::{Connectivity, Leadership};
 pub use error::{IoFailure, MetaFatal, OpenError};
+pub use handle::forced_membership::{LogEnd, LoggedState};
 pub use handle::status::MetaStatus;
 pub use handle::{MetaHandle, MetaMetrics};
 pub use network::member_change::{MemberChange, MemberError};

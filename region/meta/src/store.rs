@@ -219,7 +219,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         admission: AdmissionControl::new(admission, applied.clone(), leader_tracker.clone()),
         fatal: files.fatal,
     });
-    let apply_ahead = ApplyAhead::new(applied.clone(), log_reader, leader_tracker.clone());
+    let apply_ahead = ApplyAhead::new(applied.clone(), log_reader.clone(), leader_tracker.clone());
     let (read_sender, reads) =
         ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer), Arc::clone(&apply_ahead), last);
     let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());
@@ -242,6 +242,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         node,
         raft,
         applied,
+        log: log_reader,
         apply_ahead,
         leader_tracker,
         write_sender,
@@ -285,9 +286,10 @@ fn raft_config(has_peers: bool) -> openraft::Config {
 async fn bootstrap(raft: &Raft, me: u64, start: Start) -> Result<bool, OpenError> {
     let is_sole = if raft.is_initialized().await.map_err(raft_error)? {
         let is_sole = is_sole_voter(&raft.metrics().borrow(), me);
-        let was_leader = raft.with_raft_state(|state| state.vote_ref().is_committed()).await.map_err(raft_error)?;
+        let vote = raft.with_raft_state(|state| *state.vote_ref()).await.map_err(raft_error)?;
+        let was_leader = vote.is_committed() && vote.leader_id().node_id == me;
         if is_sole && !was_leader {
-            // The last process ended in the middle of its first election.
+            // The last process ended before it had won its first election as the only voter.
             raft.trigger().elect().await.map_err(raft_error)?;
         }
         is_sole

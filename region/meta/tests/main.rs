@@ -4,6 +4,7 @@
 
 mod admission;
 mod cluster;
+mod forced_membership;
 mod forwarding;
 mod membership;
 mod slow_link;

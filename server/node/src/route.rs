@@ -240,7 +240,7 @@ impl Node {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::SampleTraffic => self.with_admin(|admin, core, fx| admin.sample_traffic(now, core, fx)),
-            Input::RequestStop => self.with_admin(|admin, core, fx| admin.request_stop(now, core, fx)),
+            Input::RequestStop(kind) => self.with_admin(|admin, core, fx| admin.request_stop(now, kind, core, fx)),
             Input::StoreChecked { has_access } => self.handle_store_access(now, has_access),
             Input::Memory(budgets) => budgets.apply(&mut self.broker),
             Input::Store { id, result } => self.handle_store(now, id, result),

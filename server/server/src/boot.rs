@@ -11,6 +11,7 @@ mod shards;
 mod stop_wait;
 mod storage;
 mod supervisor;
+mod waiting;
 
 use crate::audit::AuditThread;
 use crate::boot_error::{BootError, io_error};
@@ -48,6 +49,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
+use stop_wait::StopWait;
 use storage::{STANDALONE_NODE, disk_set, first_log_file, lock_data_dir, open_log, open_metadata};
 use supervisor::Supervisor;
 use tokio::runtime::{Handle, Runtime};
@@ -67,8 +69,7 @@ pub struct Server {
     pub data: PathBuf,
     /// The ports of the shards after the first.
     shard_ports: Vec<Ports>,
-    /// `[node] stop_wait_seconds`.
-    stop_wait: Duration,
+    stop_wait: StopWait,
     shards: ShardSet,
     threads: ShardThreads,
     meta: MetaStore,
@@ -134,7 +135,12 @@ impl Server {
         }
 
         // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader.
+        // The majority may be lost for good, so `cluster recover` is served meanwhile.
+        let tls = certificates.ports();
+        let serve_recovery = |cluster| waiting::serve(&config, &listeners, tls.as_ref(), cluster, pool.handle());
+        let recovery_ports = cluster.as_ref().map(serve_recovery).transpose()?;
         let mut storage = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
+        drop(recovery_ports);
         if cluster.is_none() {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
             // The ledgers of the storage class `object` do not wait for that file by themselves.
@@ -201,7 +207,7 @@ impl Server {
             spawn_cluster_tasks(cluster, &config, &meta, &shards, &connections, pool.handle());
 
             // While founders are missing, ledgers would get too few replicas. So clients and joining brokers wait for the voters.
-            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
+            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len(), me));
             handler.set_ready();
             view = ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle());
         }
@@ -232,7 +238,7 @@ impl Server {
             quic: urls.quic,
             data: config.data,
             shard_ports,
-            stop_wait: Duration::from_secs(config.node.stop_wait_s),
+            stop_wait: StopWait::of(&config.node),
             shards,
             threads,
             meta: storage.meta,

@@ -2,7 +2,8 @@
 //!
 //! `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
 //! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
-//! `brokers` (removal of brokers that are gone), `events` (peer events for the node thread).
+//! `brokers` (removal of brokers that are gone), `events` (peer events for the node thread), `recovery` (a lost majority),
+//! `removal` (the disk of a removed node).
 //!
 //! **Out of scope**  Liveness and ownership (`cluster`, `broker`), connections (`peer`).
 
@@ -12,6 +13,8 @@ pub(crate) mod calls;
 pub(crate) mod events;
 pub(crate) mod handler;
 pub(crate) mod joining;
+pub(crate) mod recovery;
+pub(crate) mod removal;
 pub(crate) mod stamps;
 pub(crate) mod startup;
 pub(crate) mod transport;

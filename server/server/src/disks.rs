@@ -12,7 +12,7 @@ mod survey;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use layout::Layout;
+pub(crate) use layout::{Layout, erase};
 
 use crate::boot_error::{BootError, io_error};
 use crate::config::ServerConfig;

@@ -13,13 +13,16 @@ mod ndjson;
 pub(crate) mod pages;
 mod pulsar_upgrade;
 mod rabbitmq;
+mod recovery;
 mod schema_registry;
 mod sessions;
 mod shares;
+pub(crate) mod waiting;
 mod websocket;
 pub(crate) mod worker_calls;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
+use crate::cluster::recovery::RegionRecovery;
 use crate::conn::PulsarHandler;
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming, Ports};
@@ -146,6 +149,8 @@ pub(crate) struct Renderer {
     pub metrics: ServerMetrics,
     pub store: StoreHandle,
     pub workers: Arc<worker_calls::WorkerCalls>,
+    /// `None` on a standalone node.
+    pub recovery: Option<Arc<RegionRecovery>>,
 }
 
 /// State shared by the requests of one connection.
@@ -300,6 +305,9 @@ pub(crate) async fn call_admin(
     }
     match tokio::time::timeout(RESPONSE_TIMEOUT, admin_response).await {
         Ok(Ok(HttpResponse { body: HttpBody::Worker(call), .. })) => renderer.workers.complete(*call, original).await,
+        Ok(Ok(HttpResponse { body: HttpBody::Recovery(request), .. })) => {
+            recovery::respond(renderer.recovery.as_ref(), request).await
+        }
         Ok(Ok(response)) => header_case::apply(render(response.decompressed(), renderer, encoding).await).await,
         Ok(Err(_)) => error_response(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => error_response(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),

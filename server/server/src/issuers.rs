@@ -105,7 +105,7 @@ impl IssuerClient {
 }
 
 /// Fetches an issuer's discovery document, then its key set.
-async fn fetch(client: &IssuerClient, issuer: &str) -> FetchedKeys {
+pub(crate) async fn fetch(client: &IssuerClient, issuer: &str) -> FetchedKeys {
     let configuration = client.get(&discovery_url(issuer), "application/json").await?;
     let keys = client.get(&keys_url(issuer, &configuration)?, KEY_SET_TYPES).await?;
     IssuerKeys::parse(&keys)

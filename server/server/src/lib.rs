@@ -53,6 +53,7 @@ mod shard_set;
 pub mod signals;
 mod spans;
 mod state_file;
+mod stateful_set;
 pub mod stop;
 mod task;
 mod tiered;

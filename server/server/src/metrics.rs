@@ -177,7 +177,7 @@ impl ServerMetrics {
     /// Renders a response body. The metrics page gets these metrics appended and `encoding` applied. `None`: too many scrapes.
     pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
         match answer {
-            HttpBody::Compressed(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
+            HttpBody::Compressed(_) | HttpBody::StoreCheck | HttpBody::Recovery(_) | HttpBody::Worker(_) => {
                 unreachable!("the caller resolves these bodies")
             }
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),

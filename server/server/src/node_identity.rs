@@ -79,7 +79,7 @@ pub(crate) enum IdentityMismatch {
     )]
     Removed(NodeId),
     #[error(
-        "the region knows node {0} with another disk (their cookies differ): two data directorys claim one identity. Use \
+        "the region knows node {0} with another disk (their cookies differ): two data directories claim one identity. Use \
          an empty data directory to join as a new node"
     )]
     Cookie(NodeId),
@@ -116,6 +116,20 @@ impl NodeIdentity {
     /// I/O errors; the previous version then remains.
     pub(crate) fn store(&self, data: &Path) -> io::Result<()> {
         state_file::store(data, FILE, self)
+    }
+
+    /// Makes the directory that of a node that has not joined yet.
+    ///
+    /// # Errors
+    /// I/O errors.
+    pub(crate) fn delete(data: &Path) -> io::Result<()> {
+        state_file::delete(data, FILE)
+    }
+
+    /// When the node last reached a majority, in Unix milliseconds: it writes the file with each stamp, and only then.
+    pub(crate) fn last_written_ms(data: &Path) -> Option<u64> {
+        let modified = std::fs::metadata(data.join(FILE)).and_then(|file| file.modified()).ok()?;
+        u64::try_from(modified.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis()).ok()
     }
 
     /// A node that has not joined yet.

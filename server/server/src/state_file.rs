@@ -45,6 +45,17 @@ pub(crate) fn store(parent: &Path, name: &str, value: &impl Serialize) -> io::Re
     dir.sync_all().map_err(io::Error::other)
 }
 
+/// Durably deletes the file and its spare, if they exist.
+pub(crate) fn delete(parent: &Path, name: &str) -> io::Result<()> {
+    for path in [parent.join(format!("{name}.spare")), parent.join(name)] {
+        match fs::remove_file(path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            Ok(()) | Err(_) => (),
+        }
+    }
+    files::sync_dir(parent)
+}
+
 /// After a full disk or exhausted file descriptors the file is unchanged, and the node keeps serving.
 pub(crate) fn is_transient(error: &io::Error) -> bool {
     files::is_full(error) || files::is_out_of_files(error)

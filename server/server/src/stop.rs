@@ -8,7 +8,9 @@ use std::sync::OnceLock;
 /// Storage failed: continuing could acknowledge data that is not durable.
 pub(crate) const EXIT_IO: i32 = 70;
 /// Another process holds this node's identity.
-const EXIT_BUSY: i32 = 75;
+pub(crate) const EXIT_BUSY: i32 = 75;
+/// A restart fails in the same way.
+pub(crate) const EXIT_CONFIG: i32 = 78;
 
 static EXIT_HOOK: OnceLock<fn()> = OnceLock::new();
 

@@ -63,9 +63,13 @@ pub struct LedgerMetadata {
     /// A bookie with `unclean_recovery` let a recovery close it, perhaps before entries that were confirmed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_end_lost: bool,
-    /// A node with `unclean_recovery` has given up an object with entries of it, so its owner records the loss unasked.
+    /// An operator has given up entries of it, so its owner records their loss unasked: an object by `unclean_recovery`, or bookies
+    /// by the recovery of the region.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_loss: bool,
+    /// Until it is closed: the bookies that a recovery does without, because they were lost with the region's majority (ADR 0068).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub given_up: Vec<NodeId>,
 }
 
 /// Ranges of entries in ascending order; never empty.
@@ -112,6 +116,7 @@ impl LedgerMetadata {
             lost: None,
             is_end_lost: false,
             accepts_loss: false,
+            given_up: Vec::new(),
         };
         metadata.check()?;
         Ok(metadata)
@@ -173,6 +178,7 @@ impl LedgerMetadata {
             lost: None,
             is_end_lost: false,
             accepts_loss: false,
+            given_up: _,
         } = self
         else {
             return Form::Named(self);
@@ -204,6 +210,12 @@ impl LedgerMetadata {
     pub fn last_fragment(&self) -> &Fragment {
         assert!(!self.fragments.is_empty(), "LedgerMetadata I1: at least one fragment");
         &self.fragments[self.fragments.len() - 1]
+    }
+
+    /// The slots of the last fragment whose bookies are given up.
+    pub fn given_up_slots(&self) -> SlotSet {
+        let slots = self.last_fragment().bookies.iter().zip(0..ENSEMBLE_MAX);
+        slots.filter(|(node, _)| self.given_up.contains(node)).map(|(_, slot)| slot).collect()
     }
 
     /// The journal of a ledger of the storage class `object`, which is its only bookie.
@@ -338,16 +350,17 @@ impl LedgerMetadata {
         Self { state: LedgerState::InRecovery, ..self.clone() }
     }
 
-    /// A copy with `unchecked` cleared, after all bookies have reported their missing entries.
+    /// A copy with `unchecked` cleared, after all bookies have reported their missing entries. A later loss needs a new acceptance.
     #[must_use]
     pub fn checked(&self) -> Self {
-        Self { unchecked: false, ..self.clone() }
+        Self { unchecked: false, accepts_loss: false, ..self.clone() }
     }
 
     /// A closed copy. Empty fragments are dropped, except for the first.
     #[must_use]
     pub fn closed_at(&self, last_entry: EntryId, length: u64) -> Self {
-        let mut closed = Self { state: LedgerState::Closed { last_entry, length }, ..self.clone() };
+        let state = LedgerState::Closed { last_entry, length };
+        let mut closed = Self { state, given_up: Vec::new(), ..self.clone() };
         closed.fragments.retain(|fragment| fragment.first_entry <= last_entry || fragment.first_entry == EntryId(0));
         closed
     }

@@ -12,6 +12,7 @@
 //! - I4  the close is a compare-and-put on the version under which the recovery worked: of two recoveries one wins, and
 //!   the other adopts its result.
 //! - I5  after Ended nothing is sent.
+//! - I6  a bookie that is given up counts as fenced, but only once all others of the ensemble are: it may have acked with any of them.
 //!
 //! **Out of scope**  Deciding which node may take over (`managed`, by epoch), a topic's last-but-one ledger (`managed`).
 //!
@@ -254,11 +255,17 @@ impl LedgerRecovery {
                 // Seeded bug (B2): the fence is considered complete one node early.
                 let mut coverage = if base::seeded::is_active("Ledger(FenceCoverageShort)") {
                     FenceCoverage::with_required(replication.fence_coverage() - 1)
+                } else if !self.metadata.given_up.is_empty() {
+                    FenceCoverage::with_required(replication.ensemble()) // I6
                 } else {
                     FenceCoverage::new(replication)
                 };
                 // A vacant slot cannot ack, and InRecovery prevents the writer from filling it.
-                self.metadata.last_fragment().vacant().iter().for_each(|slot| coverage.record_fenced(slot));
+                let absent = self.metadata.last_fragment().vacant().union(self.metadata.given_up_slots());
+                absent.iter().for_each(|slot| coverage.record_fenced(slot));
+                if absent.count() == replication.ensemble() {
+                    return self.start_copying(now, EntryId::NONE, fx);
+                }
                 self.phase = Phase::Fencing { coverage, lac: EntryId::NONE };
                 self.wait_for_bookies(now);
                 self.send_fences(fx);
@@ -306,6 +313,7 @@ impl LedgerRecovery {
         let options = self.options;
         let bookies = fragment.bookies.clone();
         let reads = TailReads::new(ledger, self.metadata.replication, options, bookies, start);
+        let reads = reads.with_given_up(self.metadata.given_up_slots());
         let mut write_back = WriteBack::new(ledger, options, self.metadata.clone(), start);
         write_back.replace_unavailable(&mut self.placement);
         self.phase = Phase::Copying(Box::new(Copying { reads, write_back, start, end_found: false }));

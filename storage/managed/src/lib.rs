@@ -85,7 +85,7 @@ pub use record::attached::{AttachedLedger, AttachedSet, SetName};
 pub use record::cut::Cut;
 pub use record::losses::{LOSSES_PREFIX, LossSummary, index_after_ledger};
 pub use record::offloaded::Offloaded;
-pub use record::pages::{PAGES_PREFIX, log_of_page, pages_prefix};
+pub use record::pages::{PAGES_PREFIX, log_of_page, pages_prefix, read_page};
 pub use record::restored::{Addition, Restored, RestoredEnd, SourceLog};
 pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};
 pub use salvage::{Salvage, SalvageError, SalvageInput, SalvageOptions, SalvageScope};

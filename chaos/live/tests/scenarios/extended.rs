@@ -194,6 +194,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("membership.py", 51),
     // Every disk is replaced in turn with no command, and a stop waits until the region can do without the node.
     timed("operations/replacement.py", 35),
+    // Pods that are scaled away have their entries copied first, and their volumes can be used again.
+    timed("operations/scale_down.py", 70),
+    // `cluster recover` after the loss of a majority, and the former members' attempts to return.
+    timed("operations/lost_majority.py", 100),
     // A node without a majority, the store or a key is not ready, and gives its topics away.
     timed("operations/readiness.py", 70),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.

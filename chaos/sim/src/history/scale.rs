@@ -50,6 +50,13 @@ pub enum Path {
     PromisedElection,
     /// A region was removed, and another one added.
     RegionReplaced,
+    /// A node on an empty disk took over from the one that had its address.
+    NodeReplaced,
+    /// Two nodes left a region together, or joined it.
+    ScaledDown,
+    ScaledUp,
+    /// A region was recovered from one of its three nodes.
+    MajorityRecovered,
 }
 
 #[derive(Clone, Debug, Default)]

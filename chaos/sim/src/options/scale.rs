@@ -17,10 +17,13 @@ pub enum Variant {
     Repair,
     /// Fifty nodes.
     Large,
+    /// Five nodes, whose disks are replaced, which are scaled down and up, and which lose their majority.
+    Operations,
 }
 
 impl Variant {
-    pub const ALL: [Self; 6] = [Self::Shards, Self::Disks, Self::Gateways, Self::Elections, Self::Repair, Self::Large];
+    pub const ALL: [Self; 7] =
+        [Self::Shards, Self::Disks, Self::Gateways, Self::Elections, Self::Repair, Self::Large, Self::Operations];
 
     /// The command that runs it.
     pub fn name(self) -> &'static str {
@@ -31,6 +34,7 @@ impl Variant {
             Self::Elections => "elections",
             Self::Repair => "repair",
             Self::Large => "large",
+            Self::Operations => "operations",
         }
     }
 }
@@ -61,7 +65,9 @@ impl Options {
         let is_calm = variant == Variant::Elections || options.geo.fault_free;
         let is_sharded = variant == Variant::Shards || variant != Variant::Large && rng.percent(25);
         let disks = if variant == Variant::Disks || rng.percent(20) { rng.range(2, 3) } else { 1 };
-        let mut gateways = || *rng.pick(&[1, 2, 3, 3, 8]).unwrap_or(&1);
+        // A region that is scaled keeps its number of lanes.
+        let gateways_max = if variant == Variant::Operations { 3 } else { u8::MAX };
+        let mut gateways = || rng.pick(&[1, 2, 3, 3, 8]).map_or(1, |count| gateways_max.min(*count));
         let gateways = (gateways(), gateways());
         let scale = Scale {
             variant,
@@ -71,10 +77,11 @@ impl Options {
             disks,
             disk_faults: if variant == Variant::Disks { rng.range(2, 5) } else { 0 },
             gateways,
-            has_rollbacks: !is_calm && options.nodes > 1 && rng.percent(20),
+            has_rollbacks: !is_calm && variant != Variant::Operations && options.nodes > 1 && rng.percent(20),
             first_region_nodes: match variant {
                 Variant::Repair => 6,
                 Variant::Large => 50,
+                Variant::Operations => 5,
                 _ => options.nodes,
             },
         };
@@ -159,6 +166,10 @@ fn base_of(variant: Variant, seed: u64, rng: &mut Rng) -> Options {
             options.cluster.takeovers = options.cluster.takeovers.map(|rest| Takeovers { scenarios: 0, ..rest });
             options.cluster.watch_lag = 200 * MS;
             options
+        }
+        (Variant::Operations, _) => {
+            let base = spread(Options::of_takeover_seed(seed), 2);
+            Options { messages: 90, faults_for: 60 * SECOND, pause_max: 2 * SECOND, ..base }
         }
         (Variant::Large, _) => {
             Options { crashes: 5, messages: 12, faults_for: 6 * SECOND, ..spread(Options::of_takeover_seed(seed), 12) }

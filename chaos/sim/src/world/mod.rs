@@ -23,6 +23,7 @@ mod moves;
 mod nemesis;
 mod object_class;
 mod objects;
+mod operations;
 mod owners;
 mod peers;
 mod phases;
@@ -44,6 +45,7 @@ mod takeover;
 mod tasks;
 mod usage;
 mod verdicts;
+mod voters;
 mod wipes;
 mod workload;
 mod zones;
@@ -272,6 +274,9 @@ pub struct World {
     last_conn: u64,
     http_ids: u64,
     operators: primary::Operators,
+    operations: operations::Operations,
+    /// The Raft group of the first region, in the runs that change it.
+    voters: Option<voters::Voters>,
     history: History,
     late: workload::LateClients,
     recreation: recreation::TopicRecreation,
@@ -348,6 +353,8 @@ impl World {
             leaders: vec![Leadership::default(); regions.len()],
             leader_news_at: vec![0; hosts.len()],
             peers: Peers::default(),
+            operations: operations::Operations::plan(&options),
+            voters: voters::Voters::of(&options),
             tasks: tasks::Tasks::new(&seed),
             probes: probes::Probes::default(),
             repair_reads: BTreeMap::new(),

@@ -210,7 +210,7 @@ impl World {
         link.silent_since = None;
         self.release_held(from, to);
         // Only a leader acts on pings, and delivering all of them would dominate a run of fifty nodes.
-        if self.hosts[from].node.0 <= VOTERS_MAX {
+        if self.hosts[from].node.0 <= VOTERS_MAX || self.is_voter(from) {
             self.feed(self.hosts[from].shard(0), Input::PeerActivity { node: self.hosts[to].node });
         }
     }

@@ -1,6 +1,6 @@
 //! Moves a run from phase to phase.
 
-use super::{Event, Phase, World, gateways, memory, moves, objects};
+use super::{Event, Phase, World, gateways, memory, moves, objects, operations};
 use crate::queue::{MS, SECOND, Time};
 
 /// A world that is not quiescent this long after the faults is stuck.
@@ -15,6 +15,9 @@ impl World {
         objects::poll(self);
         moves::track(self);
         self.check_promise();
+        if self.phase != Phase::Connecting {
+            operations::advance(self);
+        }
         if self.injector.bug.is_none() && !matches!(self.phase, Phase::Collecting { .. }) {
             self.record_usage();
         }
@@ -22,6 +25,7 @@ impl World {
         let is_done = match self.phase {
             Phase::Healed { .. } => {
                 self.apps.is_finished()
+                    && self.operations.unfinished().is_none()
                     && self.is_fully_replicated()
                     && self.is_settled()
                     && self.has_changed_protection()
@@ -59,6 +63,10 @@ impl World {
             Phase::Faults { until } if self.now >= until && !self.awaits_drills() => {
                 self.trace.record(self.now, format_args!("phase healed"));
                 self.phase = Phase::Healed { since: self.now };
+            }
+            // Each operation has its own time limit.
+            Phase::Healed { .. } if self.operations.is_within_time(self.now) => {
+                self.phase = Phase::Healed { since: self.now }
             }
             // Applications read back by themselves, and their history does not show usage.
             Phase::Healed { .. } if is_done && self.options.has_apps() => finish(self),

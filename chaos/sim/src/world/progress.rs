@@ -176,6 +176,9 @@ impl World {
         {
             text.push_str(&format!("; {lacking}"));
         }
+        if let Some(operation) = self.operations.unfinished() {
+            text.push_str(&format!("; {operation}"));
+        }
         text.push_str(&self.apps.status());
         self.history.unfinished = Some(text);
         self.phase = Phase::Over;

@@ -2,7 +2,7 @@
 
 use super::peers::PeerFrame;
 use super::store::PendingMeta;
-use super::{Event, Fault, World, disks, gateways, memory, objects, probes, repair, shards, tasks};
+use super::{Event, Fault, World, disks, gateways, memory, objects, operations, probes, repair, shards, tasks};
 use crate::history::{NodeIncarnation, Opened};
 use crate::host::{ShardRef, StartError};
 use crate::queue::{MS, SECOND, Time};
@@ -235,7 +235,7 @@ impl World {
                 self.feed_at(self.now, by, input);
             }
             Output::Alarm { text } => self.alarms.push(format!("node {by}: {text}")),
-            Output::Stop => self.alarms.push(format!("node {by} stops without a request")),
+            Output::Stop => operations::permit_stop(self, by),
             Output::Log(record) => unreachable!("debug logging is off in simulated nodes: {record:?}"),
             Output::Relay(output) => self.execute_relay(by, output),
             Output::CheckStore => unreachable!("no simulated node has had a first check of its store"),

@@ -12,7 +12,7 @@
 //!
 //! **Out of scope**  Raft itself (`meta`).
 
-use super::{Event, Phase, World};
+use super::{Event, Phase, World, voters};
 use crate::bugs::Bug;
 use crate::history::NodeIncarnation;
 use crate::host::ShardRef;
@@ -20,6 +20,7 @@ use crate::queue::{MS, SECOND, Time};
 use base::{NodeId, RequestId};
 use meta_api::{MetaRequest, MetaResponse};
 use node::Input;
+use std::collections::BTreeSet;
 use tenancy::keys;
 
 /// How long a request waits for a leader, as in `meta`; on the requester's clock.
@@ -27,7 +28,7 @@ const LEADER_WAIT: Time = 5 * SECOND;
 /// Maximum delay of a write with an unknown outcome.
 const LATE: Time = 6 * SECOND;
 /// Like `LATE`, for takeover runs, where the write may survive several leader changes.
-const LATE_LONG: Time = 15 * SECOND;
+pub(super) const LATE_LONG: Time = 15 * SECOND;
 /// Interval of elections and of catch-up for lagging nodes.
 const TICK: Time = 100 * MS;
 /// Longest time until a lost leader is replaced.
@@ -73,7 +74,15 @@ impl World {
         self.leaders[self.hosts[index].region].leader == Some(index)
     }
 
-    fn is_voter(&self, index: usize) -> bool {
+    /// The voters of a host's region, if they change during the run.
+    fn changing_voters(&self, index: usize) -> Option<&BTreeSet<NodeId>> {
+        self.voters.as_ref().filter(|_| self.hosts[index].region == voters::REGION).map(|group| &group.voters)
+    }
+
+    pub(super) fn is_voter(&self, index: usize) -> bool {
+        if let Some(voters) = self.changing_voters(index) {
+            return voters.contains(&self.hosts[index].node);
+        }
         self.hosts[index].node.0 <= VOTERS_MAX && self.options.role_of(self.hosts[index].node).stores()
     }
 
@@ -85,7 +94,8 @@ impl World {
         let mut hosts = self.hosts_of(self.hosts[index].region);
         hosts.retain(|host| self.is_voter(*host));
         let reached = hosts.iter().filter(|other| self.votes(**other) && self.are_connected(index, **other)).count();
-        self.votes(index) && 2 * reached > hosts.len()
+        let voters = self.changing_voters(index).map_or(hosts.len(), BTreeSet::len);
+        self.votes(index) && 2 * reached > voters
     }
 
     /// Whether a request of this node is answered.
@@ -246,6 +256,7 @@ impl World {
             self.announce_leader(region);
             self.announce_changes(region);
         }
+        voters::reconcile(self);
         self.queue.schedule(self.now + TICK, Event::StoreTick);
     }
 

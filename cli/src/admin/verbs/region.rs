@@ -162,6 +162,9 @@ pub(super) fn nodes() -> Vec<Verb> {
         "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }, DRAIN] Super
             "Permanently remove a node from this region";
         "cancel-drain" DELETE "cluster/nodes/{node}/drain" [] Super "Stop draining a node, so that it gets new entries again";
+        "recover" GET "cluster/recovery" [super::topics::DRY_RUN, super::topics::ACCEPT_LOSS] Super
+            "Restore a region that has lost its majority for good from the nodes that still run" "--dry-run"
+            -> "The nodes and the data that are given up" => Action::RecoverRegion;
     }
 }
 

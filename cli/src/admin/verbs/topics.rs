@@ -37,8 +37,9 @@ const STATS: [Field; 7] = [
 ];
 const LEDGERS: Field =
     local("--ledgers", "ledgers", Numbers, "Read only these ledgers, separated by commas").optional();
-const DRY_RUN: Field = local("--dry-run", "dry", ON, "Only list what is lost");
-const ACCEPT_LOSS: Field = local("--accept-loss", "accept", ON, "Give up what is lost without a confirmation");
+pub(super) const DRY_RUN: Field = local("--dry-run", "dry", ON, "Only list what is lost");
+pub(super) const ACCEPT_LOSS: Field =
+    local("--accept-loss", "accept", ON, "Give up what is lost without a confirmation");
 const WAIT: Field = local("--wait-complete -w", "wait", ON, "Wait for completion");
 const ID: Field =
     body("--message-id --messageId -m", MessageId, "A message id as clients print it, earliest or latest");

@@ -4,6 +4,7 @@
 //! - C1  requests go only to the two addresses that the user gave, which may be forwarded ports.
 //! - C2  nothing is changed before both regions have responded without a conflict.
 //! - C3  if the regions do not connect, their former records are restored, because those may have worked.
+//! - C4  a region that has lost its disks knows which protected namespaces it had before the other one sends their records.
 //!
 //! **Tests**  `chaos/live/python/geo/connect.py`.
 
@@ -17,7 +18,8 @@ use crate::geo::auto_failover::{POLL_INTERVAL, VOTERS_PATH, VoterStatus};
 use crate::geo::protect::refuse;
 use crate::geo::regions::{client, read, send_with_retry, strings};
 use crate::geo::registration::{read_record, register};
-use crate::geo::{removal, topology};
+use crate::geo::scope::namespace_path;
+use crate::geo::{emptied, removal, topology};
 use crate::http::HttpClient;
 use base::RegionName;
 use conflicts::RegionRecords;
@@ -69,6 +71,9 @@ pub async fn connect(first: ClientConfig, peer: &str) -> Result<Connection, Fail
     own.load_removed(&peer.records.name).await?;
     peer.load_removed(&own.records.name).await?;
     conflicts::check(&own.records, &peer.records)?; // C2
+
+    own.mark_lost_namespaces(&peer).await?; // C4
+    peer.mark_lost_namespaces(&own).await?;
 
     let mut applied = Vec::new();
     if let Err(failure) = register_both(&own, &peer, &mut applied).await {
@@ -189,6 +194,23 @@ impl Side {
     async fn connection_to(&self, other: &Self) -> Result<RegionConnection, Failure> {
         let mut status = geo_status(&self.http).await?;
         Ok(status.regions.remove(other.records.name.as_str()).unwrap_or_default().connection)
+    }
+
+    /// A region that has forgotten a peer that knows it has lost its disks, perhaps together with its own list of those namespaces.
+    async fn mark_lost_namespaces(&self, other: &Self) -> Result<(), Failure> {
+        let name = &self.records.name;
+        if self.records.others.contains_key(&other.records.name) || !other.records.others.contains_key(name) {
+            return Ok(());
+        }
+        let primaries = topology::primaries(&other.http).await?;
+        for (namespace, _) in primaries.iter().filter(|(_, record)| record.protected) {
+            let path = format!("/admin/v2/namespaces/{}/replication", namespace_path(namespace));
+            let regions = strings(&read(&other.http, &path).await?);
+            if regions.iter().any(|region| region == name.as_str()) {
+                emptied::mark(&self.http, namespace).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Registers the witnesses that vote together with this region, if it has lost them with its disks. They still know the region.

@@ -16,6 +16,16 @@ pub async fn list(http: &HttpClient) -> Result<Vec<NamespaceName>, Failure> {
         .map_err(|error| Failure::refused(format!("cannot parse the list of namespaces: {error}")))
 }
 
+/// Makes the region copy the namespace from its peers. A region that still has it, or that is too old for that, is unchanged.
+pub(super) async fn mark(http: &HttpClient, namespace: &NamespaceName) -> Result<(), Failure> {
+    let path = format!("{PATH}/{}", namespace_path(namespace));
+    let response = send_with_retry(http, "PUT", &path, None).await?;
+    if matches!(response.status, 404 | 405 | 409) {
+        return Ok(());
+    }
+    ensure_success(response).map(drop)
+}
+
 /// Lets the region use the namespace without its earlier data.
 ///
 /// # Errors

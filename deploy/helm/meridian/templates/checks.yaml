@@ -98,7 +98,12 @@
 {{- if and (gt $before 2) (has $after (list 1 2)) }}
 {{- fail (printf "broker.replicaCount: a running region of %d nodes cannot shrink below 3; for a single node, install a new release and restore a backup into it" $before) }}
 {{- end }}
-{{- if and (gt $after 0) (le (mul $after 2) $before) }}
+{{- /* The pods that stop are those that run now, and they drain only if their template says so. */}}
+{{- $runningPodsDrain := false }}
+{{- range dig "spec" "template" "spec" "volumes" list $running }}
+{{- if eq .name "kubernetes" }}{{ $runningPodsDrain = eq $running.status.currentRevision $running.status.updateRevision }}{{ end }}
+{{- end }}
+{{- if and (gt $after 0) (le (mul $after 2) $before) (not (and $runningPodsDrain (include "meridian.drainsOnScaleDown" .))) }}
 {{- fail (printf "%s: going from %d nodes to %d can stop most metadata voters; lower it by one at a time, and run `meridian admin cluster remove-node` after each step" $count $before $after) }}
 {{- end }}
 {{- $volumes := include "meridian.volumes" . | fromYaml }}
@@ -122,7 +127,7 @@
 {{- fail "broker.replicaCount: two nodes bear the loss of neither; take 1, or 3 and more" }}
 {{- end }}
 {{- if and (.Values.broker.autoscaling).enabled (not $role) }}
-{{- fail "broker.autoscaling: nodes hold data and are removed by hand; set broker.replicaCount, or meridian.separateStorage in a new release" }}
+{{- fail "broker.autoscaling: nodes hold data, which each change of their number would copy; set broker.replicaCount, or meridian.separateStorage in a new release" }}
 {{- end }}
 {{- if and (include "meridian.tls" .) (dig "internal_issuer" "enabled" false (.Values.certs | default dict)) }}
 {{- fail (printf "certs.internal_issuer: this chart issues no certificates; have one put into the Secret %s-%s" .Release.Name .Values.tls.broker.cert_name) }}

@@ -132,6 +132,9 @@ spec:
             {{- if $store.gcsServiceAccountSecret }}
             - {name: offload, mountPath: /etc/meridian/offload, readOnly: true}
             {{- end }}
+            {{- if include "meridian.drainsOnScaleDown" . }}
+            - {name: kubernetes, mountPath: /etc/meridian/kubernetes, readOnly: true}
+            {{- end }}
             {{- with $broker.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -164,6 +167,9 @@ spec:
             secretName: {{ . | quote }}
             defaultMode: 288
             items: [{key: {{ $store.gcsServiceAccountJsonFile | quote }}, path: key.json}]
+        {{- end }}
+        {{- if include "meridian.drainsOnScaleDown" . }}
+        {{- include "meridian.kubernetesVolume" . | nindent 8 }}
         {{- end }}
         {{- with $broker.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -67,6 +67,7 @@ fn describe(
         "up": up,
         "draining": record.draining || record.retiring,
         "awaitsStop": record.awaits_stop,
+        "leaving": record.is_leaving,
         "notReady": core.readiness(node).err().map(|reason| reason.to_string()),
         "replacedBy": core.cluster.view().and_then(|view| view.successor_of(node)).map(|successor| successor.0),
         "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
@@ -164,29 +165,37 @@ fn confirm_replaced(node: NodeId) -> Next {
 fn drain(node: NodeId) -> Next {
     edit_record(keys::node_key(node), move |context, found| {
         let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
-        let core = context.core;
-        let directory = context.directory();
-        let policies = directory.namespaces().filter_map(|(_, record)| record.policies.persistence.as_ref());
-        let default = directory.defaults().persistence.bookkeeper_ensemble.max(1);
-        let wanted = policies.map(|policy| policy.bookkeeper_ensemble).fold(default, u32::max);
-        let refuse = |rule: &str| Err(ApiError::new(412, format!("node {node} cannot be drained: {rule}")));
         if !record.role.stores() {
-            return refuse("a broker stores nothing; stop it, and it is removed automatically");
+            return Err(drain_refusal(node, "a broker stores nothing; stop it, and it is removed automatically"));
         }
-        if !core.is_format_18_enabled() {
-            return refuse("a node of the region runs an older version; upgrade every node");
-        }
-        require_other_bookies(context, node, wanted)?;
-        // Two drains must not count on each other's node.
-        let others = core.cluster.view().into_iter().flat_map(|view| view.bookies()).filter(|(id, ..)| *id != node);
-        let compare = others.map(|(id, _, version)| {
-            let changed = ApiError::new(409, format!("node {id} changed just now: try again"));
-            (Compare::Version { key: keys::node_key(id), version }, changed)
-        });
+        let changed = || ApiError::new(409, "another node changed just now: try again");
+        let conditions = drain_conditions(context, node, 1)?;
+        let compare = conditions.into_iter().map(|condition| (condition, changed())).collect();
         let value = NodeRecord { retiring: true, ..record }.encode();
         let writes = vec![Write::Put { key: keys::node_key(node), value }];
-        Ok(Edit { compare: compare.collect(), writes, response: no_content() })
+        Ok(Edit { compare, writes, response: no_content() })
     })
+}
+
+/// Checks that the other bookies suffice for every policy, and are at least `others_min`. The conditions keep two drains from
+/// counting on each other's node.
+pub(super) fn drain_conditions(context: &Context<'_>, node: NodeId, others_min: u32) -> Result<Vec<Compare>, ApiError> {
+    let core = context.core;
+    if !core.is_format_18_enabled() {
+        return Err(drain_refusal(node, "a node of the region runs an older version; upgrade every node"));
+    }
+    let directory = context.directory();
+    let policies = directory.namespaces().filter_map(|(_, record)| record.policies.persistence.as_ref());
+    let default = directory.defaults().persistence.bookkeeper_ensemble.max(others_min);
+    let wanted = policies.map(|policy| policy.bookkeeper_ensemble).fold(default, u32::max);
+    require_other_bookies(context, node, wanted)?;
+
+    let others = core.cluster.view().into_iter().flat_map(|view| view.bookies()).filter(|(id, ..)| *id != node);
+    Ok(others.map(|(id, _, version)| Compare::Version { key: keys::node_key(id), version }).collect())
+}
+
+fn drain_refusal(node: NodeId, rule: &str) -> ApiError {
+    ApiError::new(412, format!("node {node} cannot be drained: {rule}"))
 }
 
 /// Lets a drained node take entries again. Replicas that were copied stay on the other nodes.
@@ -196,6 +205,10 @@ pub(crate) fn cancel_drain(_context: &Context<'_>, call: Call) -> Next {
         let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
         if !record.retiring {
             return Err(ApiError::new(412, format!("node {node} is not being drained: see `cluster status`")));
+        }
+        if record.is_leaving {
+            let reason = format!("node {node} is leaving, because its StatefulSet was scaled down: scale it up again");
+            return Err(ApiError::new(412, reason));
         }
         let value = NodeRecord { retiring: false, ..record }.encode();
         let writes = vec![Write::Put { key: keys::node_key(node), value }];

@@ -4,13 +4,15 @@
 //! - I1  a node that passes the check marks itself as draining in a transaction that finds the other nodes unchanged. So two nodes
 //!   never both count on each other.
 //! - I2  a node does not wait for what cannot happen: in a region that is too small, or whose nodes all wait to stop.
+//! - I3  a node that leaves the region stops only when it has no vote, and no ledger names it. Until enough other nodes exist for
+//!   that, it changes nothing.
 //!
 //! **Out of scope**  The rules (`membership::StopCheck`), repeating the request (`state_machine::own_stop`).
 //!
-//! **Tests**  `tests/stopping.rs` checks I1 and I2.
+//! **Tests**  `tests/stopping.rs` checks I1, I2 and I3.
 
-use crate::cluster::last_replica::scan;
-use crate::cluster::nodes::unknown;
+use crate::cluster::last_replica::{require_spares, scan};
+use crate::cluster::nodes::{drain_conditions, unknown};
 use crate::handler::call::Call;
 use crate::handler::record::transact;
 use crate::handler::step::{Context, Next, Step};
@@ -21,6 +23,18 @@ use ledger::LedgerMetadata;
 use membership::{NodeRecord, NotReady, StopCheck, StopObstacle, View};
 use meta_api::{Compare, MetaRequest};
 use serde_json::json as object;
+
+/// Fewer storage nodes lose their majority with any one of them.
+const STAYING_NODES_MIN: u32 = 3;
+
+/// What becomes of a node after its stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopKind {
+    /// It stays a member, and is expected to return.
+    Restart,
+    /// The region is scaled down, and the node does not return.
+    Leave,
+}
 
 pub(crate) fn can_stop(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
@@ -41,20 +55,64 @@ pub(crate) fn can_stop(context: &Context<'_>, call: Call) -> Next {
 }
 
 /// One attempt of this node to stop. It succeeds if the node may exit now.
-pub(crate) fn attempt_own_stop(context: &Context<'_>) -> Next {
+pub(crate) fn attempt_own_stop(context: &Context<'_>, kind: StopKind) -> Next {
     let core = context.core;
     let node = core.options.node;
     let Some(view) = shared_view(core).filter(|view| view.role(node).stores()) else { return permit() };
-    if is_region_stopping(view) {
+    if kind == StopKind::Restart && is_region_stopping(view) {
         return permit(); // I2
     }
     if view.is_isolated() {
         return Err(ApiError::new(503, NotReady::Isolated.to_string()));
     }
-    if view.node(node).is_some_and(|record| !record.awaits_stop) {
-        return edit_own_record(view, Vec::new(), |record| record.awaits_stop = true, attempt_own_stop);
+    let record = view.node(node).ok_or_else(|| unknown(node))?;
+    let again = move |context: &Context<'_>| attempt_own_stop(context, kind);
+    if !record.awaits_stop {
+        return edit_own_record(view, Vec::new(), |record| record.awaits_stop = true, again);
     }
+    match (kind, record.is_leaving) {
+        (StopKind::Restart, false) => stop_if_spared(context),
+        (StopKind::Restart, true) => edit_own_record(view, Vec::new(), NodeRecord::cancel_leaving, again),
+        (StopKind::Leave, false) => require_spares(node, begin_leaving),
+        (StopKind::Leave, true) => finish_leaving(context),
+    }
+}
 
+/// I3
+fn begin_leaving(context: &Context<'_>) -> Next {
+    let node = context.core.options.node;
+    let Some(view) = shared_view(context.core) else { return permit() };
+    let conditions = drain_conditions(context, node, STAYING_NODES_MIN)?;
+    let leave = |record: &mut NodeRecord| {
+        record.is_leaving = true;
+        record.retiring = true;
+    };
+    edit_own_record(view, conditions, leave, move |_| Err(still_leaving(node, "its entries are being copied")))
+}
+
+/// I3
+fn finish_leaving(context: &Context<'_>) -> Next {
+    let node = context.core.options.node;
+    if context.core.members.voters.contains(&node) {
+        return Err(still_leaving(node, "another node must take its vote"));
+    }
+    let each = move |_: &Context<'_>, ledger: LedgerId, metadata: &LedgerMetadata| {
+        if metadata.bookies().contains(&node) {
+            return Err(still_leaving(node, &format!("its entries of ledger {ledger} are not copied yet")));
+        }
+        Ok(())
+    };
+    scan(None, Box::new(each), Box::new(stop_if_spared))
+}
+
+fn still_leaving(node: NodeId, reason: &str) -> ApiError {
+    ApiError::new(412, format!("node {node} is leaving the region, and {reason}"))
+}
+
+fn stop_if_spared(context: &Context<'_>) -> Next {
+    let core = context.core;
+    let node = core.options.node;
+    let Some(view) = shared_view(core) else { return permit() };
     let check = match begin_check(core, view, node) {
         Ok(check) => check,
         Err(StopObstacle::SmallRegion) => return permit(), // I2
@@ -94,7 +152,7 @@ fn edit_own_record(
     view: &View,
     conditions: Vec<Compare>,
     edit: fn(&mut NodeRecord),
-    then: fn(&Context<'_>) -> Next,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     let Some(MetaRequest::Txn { mut compare, writes }) = view.edit_own_record(edit) else {
         return Step::wait(|_| true, then);

@@ -16,6 +16,14 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&context.core.emptied)))
 }
 
+/// Another region shares the protected namespace with this one. Without a record of that, this one has lost its disks.
+pub(crate) fn mark(_context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.namespace()?;
+    let compare = vec![Compare::Absent { key: keys::primary_key(&namespace) }];
+    let known = ApiError::new(409, format!("this region has not lost namespace {namespace}: it knows its primary"));
+    transact(compare, vec![context::emptied::mark(&namespace)], known, |_| Ok(Step::Reply(no_content())))
+}
+
 /// The operator accepts that the namespace has none of its earlier data here.
 pub(crate) fn start_fresh(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;

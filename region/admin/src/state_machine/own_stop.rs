@@ -2,6 +2,7 @@
 
 use super::AdminApi;
 use super::effect::AdminEffect;
+use crate::cluster::stopping::{StopKind, attempt_own_stop};
 use crate::handler::step::Context;
 use crate::{HttpId, HttpResponse};
 use base::{Effects, Mono, Now};
@@ -25,7 +26,7 @@ pub(super) struct OwnStop {
 
 impl AdminApi {
     /// Emits [`AdminEffect::Stop`] if the region can do without this node. Call it again until then.
-    pub fn request_stop(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+    pub fn request_stop(&mut self, now: Now, kind: StopKind, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
         let is_isolated = core.cluster.view().is_some_and(View::is_isolated);
         let stop = &mut self.own_stop;
         stop.isolated_since = is_isolated.then(|| stop.isolated_since.unwrap_or(now.mono));
@@ -39,7 +40,7 @@ impl AdminApi {
         self.own_stop.attempted_at = now.mono;
         let context = Context { now, core };
         let number = self.next_number();
-        self.advance(&context, number, OWN_STOP, crate::cluster::stopping::attempt_own_stop(&context), fx);
+        self.advance(&context, number, OWN_STOP, attempt_own_stop(&context, kind), fx);
     }
 }
 

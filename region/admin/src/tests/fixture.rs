@@ -134,8 +134,12 @@ impl Fixture {
     }
 
     pub(crate) fn request_stop(&mut self) {
+        self.request_stop_as(crate::StopKind::Restart);
+    }
+
+    pub(crate) fn request_stop_as(&mut self, kind: crate::StopKind) {
         let mut fx = Effects::new();
-        self.api.request_stop(self.now, self.broker.core(), &mut fx);
+        self.api.request_stop(self.now, kind, self.broker.core(), &mut fx);
         self.settle(fx);
     }
 
@@ -337,7 +341,7 @@ impl Fixture {
         let body = match response.body {
             HttpBody::Compressed(packed) => panic!("this fixture has no producers: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
-            HttpBody::StoreCheck => "{}".to_owned(),
+            HttpBody::StoreCheck | HttpBody::Recovery(_) => "{}".to_owned(),
             HttpBody::Worker(call) => format!("{call:?}"),
             HttpBody::Metrics(page) => page.into_chunks().collect(),
             HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),

@@ -2,6 +2,7 @@
 
 use super::fixture::Fixture;
 use crate::Method::Get;
+use crate::StopKind;
 use base::{EntryId, LedgerId, NodeId};
 use ledger::{LedgerMetadata, LedgerState, ReplicationConfig};
 use membership::{AliveRecord, NodeRecord};
@@ -109,4 +110,48 @@ fn an_isolated_node_stops_unless_its_majority_returns_soon() {
     }
     fixture.request_stop();
     assert!(fixture.may_stop);
+}
+
+fn upgraded_region(nodes: u64) -> Fixture {
+    let mut fixture = Fixture::of_nodes(nodes);
+    for node in (1..=nodes).map(NodeId) {
+        let record = fixture.broker.core().cluster.view().unwrap().node(node).unwrap().clone();
+        let record = NodeRecord { newest_format: Some(entry::DATA_FORMAT_NEWEST), ..record };
+        fixture.put(keys::node_key(node), record.encode());
+    }
+    fixture
+}
+
+#[test]
+fn a_node_that_leaves_stops_only_without_a_vote_and_without_entries() {
+    let mut fixture = upgraded_region(4);
+    put_ledger(&mut fixture, 1, [1, 2, 3]);
+    (0..2).for_each(|_| fixture.request_stop_as(StopKind::Leave));
+    assert!(!fixture.may_stop && own_record(&fixture).is_leaving && own_record(&fixture).retiring);
+
+    put_ledger(&mut fixture, 1, [4, 2, 3]);
+    fixture.request_stop_as(StopKind::Leave);
+    assert!(!fixture.may_stop, "I3: it votes");
+
+    put_ledger(&mut fixture, 2, [1, 2, 3]);
+    fixture.broker.set_members([2, 3, 4].map(NodeId).to_vec(), vec![NodeId(1)]);
+    fixture.request_stop_as(StopKind::Leave);
+    assert!(!fixture.may_stop, "I3: it has entries");
+
+    put_ledger(&mut fixture, 2, [4, 2, 3]);
+    fixture.request_stop_as(StopKind::Leave);
+    assert!(fixture.may_stop);
+}
+
+#[test]
+fn a_node_does_not_leave_a_region_of_three_and_stays_a_member_if_the_region_is_scaled_up_again() {
+    let mut fixture = upgraded_region(3);
+    fixture.request_stop_as(StopKind::Leave);
+    assert!(!fixture.may_stop && !own_record(&fixture).retiring, "I3");
+    assert!(matches!(&fixture.logged[..], [line] if line.contains("need 3 storage nodes")), "{:?}", fixture.logged);
+
+    let mut fixture = upgraded_region(4);
+    fixture.request_stop_as(StopKind::Leave);
+    fixture.request_stop();
+    assert!(fixture.may_stop && !own_record(&fixture).is_leaving && !own_record(&fixture).retiring);
 }

@@ -1,4 +1,4 @@
-//! Removes a node whose address a new node has taken, once its entries are copied (ADR 0066).
+//! Removes a node that has left, or whose address a new node has taken, once its entries are copied (ADR 0066).
 //!
 //! **Invariants**
 //! - I1  a predecessor is removed only after a scan in which no ledger has named it, and only if it has not started since that began.
@@ -29,7 +29,7 @@ struct Predecessor {
     remainder: Remainder,
 }
 
-/// The replaced nodes during one scan.
+/// The nodes that were replaced or have left, during one scan.
 #[derive(Debug, Default)]
 pub(super) struct Predecessors(BTreeMap<NodeId, Predecessor>);
 
@@ -41,11 +41,13 @@ pub(super) struct Completion {
 
 impl Predecessors {
     pub(super) fn of(view: &View) -> Self {
-        let replaced = view.bookies().filter(|(node, ..)| view.successor_of(*node).is_some());
+        let has_left = |node: NodeId, record: &NodeRecord| record.is_leaving && view.alive(node).is_none();
+        let gone =
+            view.bookies().filter(|(node, record, _)| has_left(*node, record) || view.successor_of(*node).is_some());
         let predecessor = |(node, record, version): (NodeId, &NodeRecord, u64)| {
             (node, Predecessor { record: record.clone(), version, remainder: Remainder::Nothing })
         };
-        Self(replaced.map(predecessor).collect())
+        Self(gone.map(predecessor).collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -71,17 +73,23 @@ impl Predecessors {
 impl Predecessor {
     fn completion(&self, node: NodeId) -> Option<Completion> {
         let key = keys::node_key(node);
-        let replaced = format!("node {node} was replaced by a new node at {}", self.record.peer_address);
+        let cause = match self.record.is_leaving {
+            true => format!("node {node} has left the region"),
+            false => format!("node {node} was replaced by a new node at {}", self.record.peer_address),
+        };
         let (writes, log_text) = match self.remainder {
             Remainder::Nothing => {
                 let mut writes = self.record.removal(node);
                 writes.push(Write::Put { key: keys::replaced_key(node), value: "true".into() });
-                (writes, format!("{replaced}, and is removed: its entries are copied"))
+                if self.record.is_leaving {
+                    writes.push(Write::Put { key: keys::left_key(self.record.cookie), value: "true".into() });
+                }
+                (writes, format!("{cause}, and is removed: its entries are copied"))
             }
             Remainder::SingleReplicas if !self.record.is_replaced => {
                 let value = NodeRecord { is_replaced: true, ..self.record.clone() }.encode();
                 let log_text = format!(
-                    "{replaced}, but had the only replica of some entries: start it on its disk again, or give them up \
+                    "{cause}, but had the only replica of some entries: start it on its disk again, or give them up \
                      with `meridian admin cluster remove-node {node} --force`"
                 );
                 (vec![Write::Put { key: key.clone(), value }], log_text)

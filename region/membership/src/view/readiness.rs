@@ -105,7 +105,7 @@ impl View {
         if let Some((predecessor, ..)) = predecessors.find(|(_, record, _)| !record.is_replaced) {
             return Err(NotReady::Replacing(predecessor));
         }
-        if record.role.stores() && !voters.contains(&node) && self.lacks_voter(voters) {
+        if record.role.stores() && !record.is_leaving && !voters.contains(&node) && self.lacks_voter(voters) {
             return Err(NotReady::AwaitsVote);
         }
         Ok(())
@@ -113,8 +113,9 @@ impl View {
 
     /// Whether the region has a free seat, or a voter that was removed or replaced.
     fn lacks_voter(&self, voters: &BTreeSet<NodeId>) -> bool {
-        let candidates = self.bookies().map(|(node, ..)| node).filter(|node| self.successor_of(*node).is_none());
-        let candidates: BTreeSet<NodeId> = candidates.collect();
+        let staying =
+            self.bookies().filter(|(node, record, _)| !record.is_leaving && self.successor_of(*node).is_none());
+        let candidates: BTreeSet<NodeId> = staying.map(|(node, ..)| node).collect();
         voters.intersection(&candidates).count() < target_voters(candidates.len())
     }
 }

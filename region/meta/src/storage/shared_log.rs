@@ -43,7 +43,7 @@ impl SharedLog {
         has_all.then(|| log.range_limited(from, end, READ_BYTES_MAX))
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, MemLog> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, MemLog> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

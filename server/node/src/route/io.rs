@@ -36,7 +36,7 @@ pub enum Input {
     /// Sent to the first shard every [`admin::SAMPLE_INTERVAL`], for the console's charts.
     SampleTraffic,
     /// Sent to the first shard repeatedly, until it emits [`Output::Stop`] because the region can do without this node.
-    RequestStop,
+    RequestStop(admin::StopKind),
     /// The result of a check of the object store, for the first shard.
     StoreChecked {
         has_access: bool,

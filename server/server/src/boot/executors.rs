@@ -72,7 +72,8 @@ pub(super) fn start(
     let issuers = Issuers::start(issuer_client, config, &pool, &shards);
     let peers = cluster.map(|cluster| (Arc::clone(&cluster.endpoint), cluster.active.clone()));
 
-    let renderer = Renderer { metrics, store: store.clone(), workers };
+    let recovery = cluster.and_then(|cluster| cluster.recovery.clone());
+    let renderer = Renderer { metrics, store: store.clone(), workers, recovery };
     let background = Background { audit: audit_thread, last_spans, hosts: Arc::clone(&hosts), _store: store_threads };
     let executors = Executors {
         clock,

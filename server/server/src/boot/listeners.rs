@@ -6,12 +6,18 @@ use crate::clock::Clock;
 use crate::config::{BIND_SETTING, ServerConfig};
 use crate::handshake_limiter::HandshakeLimiter;
 use crate::limits::FdBudget;
-use crate::listener::{Listener, Ports};
+use crate::listener::{ConnectionHandler, Listener, Ports};
 use crate::log_limiter::LogLimiter;
-use crate::protocols::{HandlerContext, PROTOCOLS, Registration, SHARD_PORTS_SETTING, enabled_ports, shard_ports};
+use crate::metrics::ServerMetrics;
+use crate::protocols::{
+    HTTP, HandlerContext, PROTOCOLS, Registration, SHARD_PORTS_SETTING, enabled_ports, shard_ports,
+};
+use crate::proxy_protocol::ProxyProtocol;
 use crate::task;
+use crate::view_sync::ViewSync;
 use net::tls::ServerTls;
 use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
@@ -80,6 +86,48 @@ impl Listeners {
             sockets.push(bound);
         }
         Ok(Self { sockets, ports })
+    }
+
+    /// Second accept loops for the ordinary HTTP ports, which stay bound when these are dropped.
+    ///
+    /// # Errors
+    /// If the process has no free file descriptor.
+    pub(super) fn duplicate_http(
+        &self,
+        config: &ServerConfig,
+        tls: Option<&ServerTls>,
+        handler: Arc<dyn ConnectionHandler>,
+    ) -> std::io::Result<Vec<Listener>> {
+        let Registration { protocol, handshake_limits, tls_config, .. } = &HTTP;
+        let mut listeners = Vec::new();
+        for (spec, tls) in [(&protocol.plain, None), (&protocol.tls, tls.map(tls_config))] {
+            let is_wanted = |port: &&BoundPort| port.spec.ready_key == spec.ready_key && port.listener.is_none();
+            let Some(port) = self.sockets.iter().find(is_wanted) else { continue };
+            let acceptor = Acceptor {
+                protocol,
+                port: port.address.port(),
+                listener: None,
+                tls,
+                negotiable_tls: None,
+                other_port: None,
+                handshake_permits: Arc::new(Semaphore::new(1)),
+                timeout: HANDSHAKE_TIME_MAX,
+                log_limiter: LogLimiter::default(),
+                clock: Clock::start(),
+            };
+            listeners.push(Listener {
+                socket: TcpListener::from_std(port.socket.as_fd().try_clone_to_owned()?.into())?,
+                shard: 0,
+                acceptor: Arc::new(acceptor),
+                budget: FdBudget::new(spec.name),
+                limiter: HandshakeLimiter::new(protocol.plain.name, *handshake_limits),
+                handler: Arc::clone(&handler),
+                view: ViewSync::default(),
+                proxy_protocol: ProxyProtocol::new(&config.trusted_proxies, &ServerMetrics::new(&config.region))
+                    .map(Arc::new),
+            });
+        }
+        Ok(listeners)
     }
 
     /// Serves every port for the life of the process, and returns their addresses. `tls` is set if any port needs it.

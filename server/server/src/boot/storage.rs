@@ -2,6 +2,7 @@
 
 use super::{format, records, role};
 use crate::boot_error::{BootError, io_error};
+use crate::cluster::removal;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::ServerConfig;
 use crate::data_dir::{self, DataDirState};
@@ -46,6 +47,7 @@ pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirS
 
     // A directory of a later format must stay unchanged (`format` I1), and preparing the role can write to it.
     format::check(&config.data)?;
+    removal::prepare_data_dir(config)?;
     role::prepare(config)?;
 
     // The state is read after `prepare`, which deletes the metadata of a broker.
@@ -118,7 +120,7 @@ pub(super) async fn open_metadata(
     startup: Option<&mut ClusterStartup>,
 ) -> Result<Storage, BootError> {
     let mut options = match &startup {
-        Some(startup) => startup.meta_options(),
+        Some(startup) => startup.meta_options(config),
         None => MetaOptions::single(STANDALONE_NODE),
     };
     options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;

@@ -3,10 +3,13 @@
 //! A call is a tag byte followed by a metadata message as `meta` encodes it, JSON, or an admin request of `http::forwarding`.
 
 use super::bootstrap::JoinStatus;
+use super::removal::Removal;
+use admin::{RecoveryReport, RecoveryRequest};
 use base::error_text::NOT_UNDERSTOOD;
 use base::{NodeId, RegionName};
 use bytes::{BufMut, Bytes, BytesMut};
 use membership::NodeRole;
+use meta::LogEnd;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -37,6 +40,15 @@ pub(crate) enum ClusterCall {
     Known(NodeId),
     /// Reads the clocks. An older node responds with an error.
     Time,
+    /// Asks why the region no longer has this node. An older node responds with an error, also to the following calls.
+    Removal {
+        node: NodeId,
+        cookie: u64,
+    },
+    /// Asks whether the node could take part in a recovery of the region.
+    Survey,
+    /// An operator's request, for the survivor with the newest metadata.
+    Recover(RecoveryRequest),
 }
 
 /// A request for a node id.
@@ -75,6 +87,18 @@ pub(crate) enum ClusterResponse {
         system_ms: i64,
         region_ms: Option<i64>,
     },
+    /// `None`: it is a member, or an operator has removed it.
+    Removal(Option<Removal>),
+    Survey(NodeSurvey),
+    /// The report, or why the region is not recovered.
+    Recovered(Result<RecoveryReport, String>),
+}
+
+/// What a node tells the one that prepares a recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NodeSurvey {
+    pub(crate) has_majority: bool,
+    pub(crate) log_end: LogEnd,
 }
 
 /// The region's record for a node id.

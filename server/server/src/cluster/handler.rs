@@ -3,13 +3,15 @@
 //! **Invariants**
 //! - I1  a cookie gets exactly one node id, regardless of retries and of the member asked: a node record is written
 //!   only in the same transaction as its cookie key.
+//! - I2  Raft gets no message of a node that a recovery has given up. Those nodes could elect a leader of a later term.
 
 use super::bootstrap::JoinStatus;
 use super::calls::{Call, ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode, encode_response};
-use super::stamps;
+use super::recovery::{self, RegionRecovery};
+use super::{removal, stamps};
 use crate::clock;
 use crate::http::forwarding::Forwarder;
-use base::{NodeId, RegionName};
+use base::{NodeId, RegionName, error_text};
 use bytes::Bytes;
 use membership::{NodeRecord, ROLES_FORMAT};
 use meta::{MetaHandle, PeerRequest};
@@ -33,6 +35,8 @@ pub(crate) struct ClusterHandler {
     ready: OnceLock<()>,
     /// Weak, because it holds the endpoint that holds this handler.
     forwarder: OnceLock<Weak<Forwarder>>,
+    /// Weak for the same reason.
+    recovery: OnceLock<Weak<RegionRecovery>>,
 }
 
 impl ClusterHandler {
@@ -43,6 +47,7 @@ impl ClusterHandler {
             member: OnceLock::new(),
             ready: OnceLock::new(),
             forwarder: OnceLock::new(),
+            recovery: OnceLock::new(),
         }
     }
 
@@ -64,9 +69,23 @@ impl ClusterHandler {
         let _ = self.forwarder.set(Arc::downgrade(forwarder));
     }
 
-    async fn dispatch(&self, bytes: Bytes) -> Result<Bytes, String> {
+    pub(crate) fn set_recovery(&self, recovery: &Arc<RegionRecovery>) {
+        let _ = self.recovery.set(Arc::downgrade(recovery));
+    }
+
+    /// `None` until the metadata store is open.
+    pub(crate) fn recovery(&self) -> Option<Arc<RegionRecovery>> {
+        self.recovery.get().and_then(Weak::upgrade)
+    }
+
+    async fn dispatch(&self, from: Option<NodeId>, bytes: Bytes) -> Result<Bytes, String> {
         match decode(bytes)? {
             Call::Meta(message) => {
+                if let Some(from) = from
+                    && removal::is_excluded(self.meta()?, from)
+                {
+                    return Err(error_text::EXCLUDED.to_owned()); // I2
+                }
                 let request = PeerRequest::decode(&message).map_err(|error| error.to_string())?;
                 let older = request.writes().iter().find_map(older_start);
                 if let Some(address) = older {
@@ -93,6 +112,16 @@ impl ClusterHandler {
             }
             Call::Cluster(ClusterCall::Known(node)) => {
                 Ok(encode_response(&ClusterResponse::Known(lookup_node(self.meta()?, node).await?)))
+            }
+            Call::Cluster(ClusterCall::Removal { node, cookie }) => {
+                Ok(encode_response(&ClusterResponse::Removal(removal::look_up(self.meta()?, node, cookie))))
+            }
+            Call::Cluster(ClusterCall::Survey) => {
+                Ok(encode_response(&ClusterResponse::Survey(recovery::survey(self.meta()?).await)))
+            }
+            Call::Cluster(ClusterCall::Recover(request)) => {
+                let recovery = self.recovery().ok_or(STILL_STARTING)?;
+                Ok(encode_response(&ClusterResponse::Recovered(recovery.run(request).await)))
             }
         }
     }
@@ -121,8 +150,8 @@ impl ClusterHandler {
 }
 
 impl CallHandler for ClusterHandler {
-    fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
-        Box::pin(self.dispatch(bytes))
+    fn handle_call(&self, from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
+        Box::pin(self.dispatch(from, bytes))
     }
 }
 

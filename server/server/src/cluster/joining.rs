@@ -7,7 +7,7 @@
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
 use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
 use super::handler::{ClusterHandler, create_node_txn, too_old_for_roles};
-use super::stamps;
+use super::{removal, stamps};
 use crate::boot_error::BootError;
 use crate::config::{ConfigError, ServerConfig};
 use crate::data_dir::DataDirState;
@@ -178,10 +178,31 @@ async fn verify_disk(
                 }
             }
             Ok(_) => return Ok(()),
+            Err(error @ IdentityMismatch::Removed(_)) => {
+                exit_if_left_or_excluded(config, peers, node, identity).await;
+                return Err(identity_error(error));
+            }
             Err(error) => return Err(identity_error(error)),
         }
         retry.wait(format!("a process counts as alive as node {node}")).await;
     }
+}
+
+/// Returns if no other node knows why this one was removed.
+async fn exit_if_left_or_excluded(config: &ServerConfig, peers: &PeerEndpoint, node: NodeId, identity: &NodeIdentity) {
+    let call = ClusterCall::Removal { node, cookie: identity.cookie };
+    for address in other_addresses(config, identity) {
+        if let Ok(ClusterResponse::Removal(Some(cause))) = call_peer(peers, address, &call, LOOKUP_TIMEOUT).await {
+            removal::exit(&config.data, cause);
+        }
+    }
+}
+
+/// The configured and the remembered addresses of other nodes.
+fn other_addresses<'a>(config: &'a ServerConfig, identity: &'a NodeIdentity) -> BTreeSet<&'a String> {
+    let own = config.peer_address();
+    let configured = config.node.seed_nodes.iter().chain(&config.node.join);
+    configured.chain(identity.members.values()).filter(|address| **address != own).collect()
 }
 
 /// The first successful lookup of the node id on another node; `None` if all lookups fail.
@@ -191,11 +212,8 @@ async fn lookup_on_any_peer(
     node: NodeId,
     identity: &NodeIdentity,
 ) -> Result<Option<Option<RegisteredNode>>, BootError> {
-    let own = config.peer_address();
-    let configured = config.node.seed_nodes.iter().chain(&config.node.join);
-    let addresses: BTreeSet<&String> = configured.chain(identity.members.values()).filter(|one| **one != own).collect();
     let mut probes = JoinSet::new();
-    for address in addresses {
+    for address in other_addresses(config, identity) {
         let peers = Arc::clone(peers);
         let address = address.clone();
         probes.spawn(async move { lookup_node(&peers, &address, node).await.map_err(|error| (address, error)) });
@@ -330,8 +348,7 @@ pub(crate) async fn take_incarnation(
         membership.identity.taking = Some(incarnation);
         membership.identity.store(data).map_err(|error| node_file_error(&error))?;
         record.incarnation = incarnation;
-        record.draining = false;
-        record.awaits_stop = false;
+        record.cancel_stop();
         record.is_replaced = false;
         set_addresses(&mut record);
         let value = record.encode();

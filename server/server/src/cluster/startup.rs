@@ -3,6 +3,7 @@
 use super::calls::{ClusterCall, encode};
 use super::handler::{ClusterHandler, list_nodes};
 use super::joining::Membership;
+use super::recovery::RegionRecovery;
 use super::transport::MetaTransport;
 use super::{events, joining};
 use crate::boot_error::BootError;
@@ -100,6 +101,8 @@ pub(crate) struct ClusterStartup {
     pub(crate) address_book: AddressBook,
     pub(crate) membership: Membership,
     pub(crate) handler: Arc<ClusterHandler>,
+    /// Set once the metadata store is open.
+    pub(crate) recovery: Option<Arc<RegionRecovery>>,
     hello: Hello,
 }
 
@@ -153,14 +156,16 @@ impl ClusterStartup {
         let mut known = membership.identity.members.clone();
         known.extend(membership.members.clone());
         let address_book = AddressBook::new(Arc::clone(&endpoint), membership.node, known);
-        Ok(Self { endpoint, events, active, address_book, membership, handler, hello })
+        Ok(Self { endpoint, events, active, address_book, membership, handler, recovery: None, hello })
     }
 
     /// The options for opening the metadata store.
-    pub(crate) fn meta_options(&self) -> MetaOptions {
+    pub(crate) fn meta_options(&self, config: &ServerConfig) -> MetaOptions {
+        let data = config.node.role.stores().then(|| config.data.clone());
+        let transport = MetaTransport { endpoint: Arc::clone(&self.endpoint), data, node: self.membership.node };
         MetaOptions {
             start: if self.membership.identity.founding { Start::Bootstrap } else { Start::Join },
-            transport: Some(Arc::new(MetaTransport(Arc::clone(&self.endpoint)))),
+            transport: Some(Arc::new(transport)),
             ..MetaOptions::single(self.membership.node)
         }
     }
@@ -178,6 +183,10 @@ impl ClusterStartup {
             joining::register_first_node(meta, config, &mut self.membership).await?;
         }
         self.handler.set_meta(meta.clone());
+        let recovery = Arc::new(RegionRecovery::new(meta.clone(), Arc::clone(&self.endpoint), config.data.clone()));
+        self.handler.set_recovery(&recovery);
+        self.recovery = Some(recovery);
+
         let mut logged = String::new();
         let known = loop {
             let reason = match self.read_own_record(config, meta).await {

@@ -1,98 +1,34 @@
-//! Raft membership management on the metadata leader: adds learners, promotes them and removes former nodes.
-//!
-//! **Invariants**
-//! - I1  the number of voters is that of [`target_voters`], which is odd: one more would tolerate no further failure.
-//! - I2  only a node that has taken an incarnation becomes a voter, so a disk that may have voted records that.
-//! - I3  a voter that is down stays a voter until its grace period is over, or another node has its address, and a replacement was
-//!   promoted. If there are too many voters, one that is down is demoted first.
-//! - I4  a broker stays a learner, and does not count toward the number of voters.
+//! Raft membership management on the metadata leader: reads the nodes, and makes the changes that `membership::Members` asks for.
 //!
 //! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
 
-use super::brokers;
 use super::handler::{list_alive, list_nodes};
+use super::startup::LocalNode;
+use super::{brokers, removal};
 use crate::shard_set::ShardSet;
 use crate::stop;
 use base::NodeId;
-use membership::{NodeRecord, NodeRole, target_voters};
+use membership::{Members, NodeRecord, NodeRole, VoterChange, target_voters};
 use meta::{MemberChange, MemberError, MetaHandle, MetaRole, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The smallest even voter count that is reduced: with two voters, neither can be spared.
-const VOTERS_EVEN: usize = 4;
+/// No region is scaled down to fewer nodes.
+const SCALED_NODES_MIN: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The leader's view of a registered node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct NodeHealth {
-    /// It has taken an incarnation.
-    started: bool,
-    alive: bool,
-    /// It has been down for longer than the voter grace period.
-    lost: bool,
-    /// It is down, and a live node has its address.
-    has_successor: bool,
-    is_broker: bool,
-}
-
-/// The members of the metadata and the nodes of the region.
-#[derive(Debug)]
-struct Members {
-    me: NodeId,
-    nodes: BTreeMap<NodeId, NodeHealth>,
-    voters: BTreeSet<NodeId>,
-    learners: BTreeSet<NodeId>,
-}
-
 /// Waits until the region has the voters that its number of seed nodes calls for; it is not ready before that.
-pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize) {
+///
+/// Only a founder's first start waits for more than three: the region may have been scaled down since. A recovered region does
+/// not wait, because its ledgers keep their number of replicas anyway.
+pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize, me: LocalNode) {
+    let is_founding = me.incarnation == 1 && me.node.0 <= seed_nodes as u64;
+    let awaited_nodes = if is_founding { seed_nodes } else { seed_nodes.min(SCALED_NODES_MIN) };
     let mut ticks = tokio::time::interval(POLL_INTERVAL / 6);
-    while meta.status().voters.len() < target_voters(seed_nodes) {
+    while meta.status().voters.len() < target_voters(awaited_nodes) && removal::last_recovery(meta).is_none() {
         ticks.tick().await;
-    }
-}
-
-impl Members {
-    /// The next change toward the target membership; `None` when there is nothing to do.
-    fn next_change(&self) -> Option<MemberChange> {
-        self.unregistered_member()
-            .map(MemberChange::Remove)
-            .or_else(|| self.newcomer().map(MemberChange::AddLearner))
-            .or_else(|| self.next_voter_change())
-    }
-
-    /// A Raft member that is no longer registered in the region.
-    fn unregistered_member(&self) -> Option<NodeId> {
-        let gone = |node: &&NodeId| !self.nodes.contains_key(node);
-        let learner = self.learners.iter().find(gone);
-        learner.or_else(|| self.voters.iter().find(gone).filter(|_| self.voters.len() > 1)).copied()
-    }
-
-    fn newcomer(&self) -> Option<NodeId> {
-        let is_new = |node: &&NodeId| !self.voters.contains(node) && !self.learners.contains(node);
-        self.nodes.keys().find(is_new).copied()
-    }
-
-    fn next_voter_change(&self) -> Option<MemberChange> {
-        let known = |node: &NodeId| self.nodes.get(node).copied();
-        let eligible =
-            |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive && !known.is_broker); // I2
-        let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost || known.has_successor));
-        let candidates = self.nodes.values().filter(|known| !known.is_broker && !known.has_successor).count(); // I4
-        let voters = self.voters.len();
-        let wanted = target_voters(candidates);
-        if voters < wanted || voters == wanted && lost.is_some() {
-            return self.learners.iter().find(eligible).map(|node| MemberChange::Promote(*node)); // I3
-        }
-        if voters > wanted && voters >= VOTERS_EVEN {
-            let others = || self.voters.iter().filter(|node| **node != self.me);
-            let down = || others().find(|node| !known(node).is_some_and(|known| known.alive)); // I3
-            return lost.or_else(down).or_else(|| others().next_back()).map(|node| MemberChange::Demote(*node)); // I1
-        }
-        None
     }
 }
 
@@ -177,31 +113,47 @@ async fn read_members(
             brokers::remove(meta, *node, record).await;
         }
     }
-    let known = records.iter().map(|(node, record)| {
-        let is_alive = alive.contains(node);
-        let mut live = alive.iter().filter_map(|other| records.get(other));
-        let health = NodeHealth {
-            started: record.incarnation > 0,
-            alive: is_alive,
-            lost: downs.is_lost(now, *node, grace),
-            has_successor: !is_alive && live.any(|other| other.shares_address_with(record)),
-            is_broker: !record.role.stores(),
-        };
-        (*node, health)
-    });
-    Some(Members { me: meta.status().node, nodes: known.collect(), voters, learners })
+    let nodes = Members::health_of(&records, &alive, |node| downs.is_lost(now, node, grace));
+    Some(Members { leader: meta.status().node, nodes, voters, learners })
 }
 
-async fn apply(meta: &MetaHandle, change: MemberChange) -> Result<(), MemberError> {
-    match change {
-        MemberChange::AddLearner(_) | MemberChange::Promote(_) => (),
-        MemberChange::Demote(node) => {
-            tracing::info!("node {node} is demoted to a metadata learner: there are enough voters")
+async fn apply(meta: &MetaHandle, change: VoterChange) -> Result<(), MemberError> {
+    let change = match change {
+        VoterChange::AddLearner(node) => MemberChange::AddLearner(node),
+        VoterChange::Promote(node) => MemberChange::Promote(node),
+        VoterChange::Demote(node) => {
+            tracing::info!("node {node} is demoted to a metadata learner: there are enough voters");
+            MemberChange::Demote(node)
         }
-        MemberChange::Remove(node) => tracing::info!("node {node} was removed from the region and leaves its metadata"),
-    }
+        VoterChange::Remove(node) => {
+            tracing::info!("node {node} was removed from the region and leaves its metadata");
+            MemberChange::Remove(node)
+        }
+    };
     meta.change_members(change).await
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
+
+    fn set(ids: &[u64]) -> BTreeSet<NodeId> {
+        ids.iter().copied().map(NodeId).collect()
+    }
+
+    #[test]
+    fn grace_runs_from_when_a_node_was_first_seen_down_and_anew_when_it_came_back() {
+        let mut downs = DownSince::default();
+        let start = Instant::now();
+        let grace = Duration::from_secs(10);
+        let known = set(&[1, 2]);
+        downs.update(start, &known, &set(&[1]));
+        downs.update(start + grace / 2, &known, &set(&[1]));
+        assert!(!downs.is_lost(start + grace / 2, NodeId(2), grace));
+        assert!(downs.is_lost(start + grace, NodeId(2), grace));
+        assert!(!downs.is_lost(start + grace, NodeId(1), grace));
+        downs.update(start + grace, &known, &known);
+        downs.update(start + grace, &known, &set(&[1]));
+        assert!(!downs.is_lost(start + grace, NodeId(2), grace));
+    }
+}

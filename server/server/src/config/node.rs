@@ -25,6 +25,8 @@ pub struct NodeConfig {
     pub voter_grace_s: u64,
     /// How long the node serves on after SIGTERM while the region cannot do without it; 0: it stops at once.
     pub stop_wait_s: u64,
+    /// The directory with what the node needs to read its StatefulSet's replica count.
+    pub kubernetes_dir: Option<PathBuf>,
     /// The directory of the region's CA, with the same contents on every node; `DATA/identity` when `None`.
     pub identity: Option<PathBuf>,
     /// Whether entries travel encrypted between the nodes of the region.

@@ -8,6 +8,7 @@ use super::survey::{Survey, data_files};
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
 use crate::data_dir::DataDirState;
+use crate::state_file;
 use rustix::fs::{FlockOperation, flock};
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
@@ -110,6 +111,17 @@ impl Layout {
         }
         Ok(Some((manifest, locks)))
     }
+}
+
+/// Deletes the message log and the metadata, with the labels of their directories. The directories may be mount points, and stay.
+pub(crate) fn erase(config: &ServerConfig) -> io::Result<()> {
+    for dir in Survey::take(config).configured.iter().filter(|dir| dir.path.exists()) {
+        for name in data_files(&dir.path, dir.role)? {
+            fs::remove_file(dir.path.join(name))?;
+        }
+        state_file::delete(&dir.path, LABEL_FILE)?;
+    }
+    state_file::delete(&config.data, MANIFEST_FILE)
 }
 
 /// The standard library seeds its hashers with system entropy.

@@ -12,6 +12,7 @@
 //! - I4  responses kept in memory ≤ `window_entries` per slot, all at or above `next`.
 //! - I5  a vacant slot denies every entry: the writer counted no ack from it.
 //! - I6  `NotSynced` denies an entry only if it is on no slot that responds, and either all respond or an ack quorum has lost power.
+//! - I7  a slot that is given up is not read, and denies an entry only after all other slots of its write set have.
 //!
 //! **Tests**  the table below; the simulator in `tests/`.
 
@@ -43,7 +44,7 @@ struct InFlightRead {
 struct EntryResponses {
     tally: ReadTally,
     not_synced: SlotSet,
-    /// The negatives that are due to an unclean recovery.
+    /// The negatives that are due to an unclean recovery, or to I7.
     given_up: SlotSet,
     data: Option<EntryData>,
 }
@@ -62,6 +63,7 @@ pub(super) struct TailReads {
     /// Slots whose last read timed out or was inconclusive.
     unresponsive: SlotSet,
     vacant: SlotSet,
+    given_up: SlotSet,
     /// Slots that have responded `NotSynced` for any entry.
     power_lost: SlotSet,
     /// The end was found by I6, or an unclean recovery has given entries up.
@@ -92,17 +94,23 @@ impl TailReads {
             in_flight,
             unresponsive,
             vacant,
+            given_up: SlotSet::EMPTY,
             power_lost: SlotSet::EMPTY,
             is_truncated: false,
             is_end_lost: false,
         }
     }
 
+    /// I7
+    pub(super) fn with_given_up(self, given_up: SlotSet) -> Self {
+        Self { given_up, ..self }
+    }
+
     /// Sends reads for the next entry to the undecided slots without a read in flight; to unresponsive ones only on `retry`.
     pub(super) fn send_reads(&mut self, retry: RetryUnresponsive, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let from = self.next;
         let responses = self.responses_for(from);
-        let mut slots = responses.tally.unanswered().without(responses.not_synced);
+        let mut slots = responses.tally.unanswered().without(responses.not_synced).without(self.given_up);
         match retry {
             RetryUnresponsive::No => slots = slots.without(self.unresponsive),
             RetryUnresponsive::Yes => (),
@@ -174,11 +182,12 @@ impl TailReads {
 
     /// Decides the next entry if its responses allow it.
     pub(super) fn take_next(&mut self) -> TailStep {
+        self.deny_for_given_up();
         if self.is_lost_with_power() {
             self.is_truncated = true;
             return TailStep::End;
         }
-        let unresponsive = self.unresponsive.union(self.power_lost);
+        let unresponsive = self.unresponsive.union(self.power_lost).union(self.given_up);
         let replication = self.replication;
         let responses = self.responses_for(self.next);
         let tally = responses.tally;
@@ -198,6 +207,20 @@ impl TailReads {
                 self.next = self.next.next();
                 TailStep::Entry(data.unwrap_or_default())
             }
+        }
+    }
+
+    /// I7
+    fn deny_for_given_up(&mut self) {
+        let given_up = self.given_up;
+        let responses = self.responses_for(self.next);
+        let unanswered = responses.tally.unanswered();
+        if responses.tally.has_positive() || !unanswered.without(given_up).without(responses.not_synced).is_empty() {
+            return;
+        }
+        for slot in unanswered.iter().filter(|slot| given_up.contains(*slot)) {
+            responses.tally.record_negative(slot);
+            responses.given_up.insert(slot);
         }
     }
 

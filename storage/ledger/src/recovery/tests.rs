@@ -443,3 +443,38 @@ fn a_ledger_in_a_journal_is_closed_with_its_exact_length_or_the_error_names_the_
     let [.., last] = [200, 400, 600].map(|at| setup.tick(at));
     assert_eq!(last, [Seen::Event(RecoveryEvent::Failed(RecoveryError::JournalUnavailable { ledger: LEDGER }))]);
 }
+
+fn with_given_up(given_up: &[u64], spares: u64) -> Setup {
+    let replication = ReplicationConfig::new(3, 3, 2).unwrap();
+    let metadata = LedgerMetadata::new(replication, nodes(&[1, 2, 3]), 0).unwrap();
+    let mut setup = Setup::of(LedgerMetadata { given_up: nodes(given_up), ..metadata }, spares);
+    let available = (1..=3 + spares).filter(|node| !given_up.contains(node)).map(NodeId).collect();
+    setup.recovery.set_available(ms(0), available, &mut setup.fx);
+    setup
+}
+
+#[test]
+fn i6_a_ledger_whose_other_bookies_are_given_up_keeps_all_that_the_survivor_has() {
+    let mut setup = with_given_up(&[2, 3], 1).fenced(&[], 0);
+    assert_eq!(setup.seen(), [], "it waits for the survivor's fence");
+    setup.fence(1, 0);
+    assert_eq!(setup.seen(), [Seen::Read { to: 1, from: 1 }]);
+    setup.read(1, entries(1..2));
+    let write_back = |to| Seen::WriteBack { to, entry: 1 };
+    assert_eq!(setup.seen(), [write_back(1), write_back(4), Seen::Read { to: 1, from: 2 }]);
+    setup.read(1, ReadOutcome::NoSuchEntry);
+    setup.stored(1, 1);
+    setup.stored(4, 1);
+    assert_eq!(setup.seen(), [closed(1, 20)]);
+    setup.respond_store(MetadataOutcome::Committed { version: 3 });
+    let metadata = setup.recovery.metadata();
+    assert!(metadata.is_end_lost && metadata.given_up.is_empty(), "{metadata:?}");
+}
+
+#[test]
+fn a_ledger_whose_bookies_are_all_given_up_is_closed_as_empty() {
+    let mut setup = with_given_up(&[1, 2, 3], 3);
+    setup.seen();
+    setup.respond_store(MetadataOutcome::Committed { version: 2 });
+    assert_eq!(setup.seen(), [closed(-1, 0)]);
+}

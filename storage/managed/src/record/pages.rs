@@ -185,9 +185,15 @@ impl Pages {
 
 /// The key of the log to which a stored page belongs, if the page lists this ledger.
 pub fn log_of_page<'a>(key: &'a str, stored: &[u8], ledger: LedgerId) -> Option<&'a str> {
+    let (log, ledgers) = read_page(key, stored)?;
+    ledgers.contains(&ledger).then_some(log)
+}
+
+/// The key of the log to which a stored page belongs, and the ledgers that it lists.
+pub fn read_page<'a>(key: &'a str, stored: &[u8]) -> Option<(&'a str, Vec<LedgerId>)> {
     let (log, _) = key.strip_prefix(PAGES_PREFIX.trim_end_matches('/'))?.rsplit_once('/')?;
     let page: Vec<LedgerRecord> = serde_json::from_slice(stored).ok()?;
-    page.iter().any(|known| known.id == ledger).then_some(log)
+    Some((log, page.iter().map(|known| known.id).collect()))
 }
 
 fn last_id(page: &[LedgerRecord]) -> LedgerId {

@@ -62,3 +62,19 @@ fn entries_with_one_replica_keep_the_predecessor_but_do_not_delay_its_successor(
     world.run(700);
     assert_eq!(world.view.node(OLD), None);
 }
+
+#[test]
+fn a_node_that_leaves_is_removed_once_it_is_down_and_its_entries_are_copied() {
+    let mut world = World::new(4);
+    world.ledger(1, &[NodeId(1), NodeId(2), OLD], 10);
+    let record = NodeRecord { cookie: 7, incarnation: 1, is_leaving: true, retiring: true, ..NodeRecord::default() };
+    world.write(Write::Put { key: keys::node_key(OLD), value: record.encode() });
+    world.run(10);
+    assert_eq!(world.bookies[&NEW].len(), 10);
+    assert!(world.view.node(OLD).is_some(), "it still runs");
+
+    world.stop(OLD);
+    world.run(5);
+    assert_eq!(world.view.node(OLD), None);
+    assert!(world.store.get(&keys::left_key(7)).is_some());
+}

@@ -26,6 +26,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// How long the node keeps serving after SIGTERM while its region [cannot do without
     /// it](docs/guides/cluster.md#restart-a-node). With 0 it stops at once.
     "node" "stop_wait_seconds" "meridianStopWaitSeconds" (number config.node.stop_wait_s)
+    /// Directory with the files `name` and `namespace` of the node's pod, and `token` and `ca.crt` for the Kubernetes API. With
+    /// it, a node that is [scaled away](docs/guides/install.md#operations) leaves its region during that wait.
+    "node" "kubernetes_dir" "meridianKubernetesDir" (plain_path config.node.kubernetes_dir)
     /// How long a node may be down before its entries are re-replicated.
     "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" (number config.node.lost_after_s)
     /// Re-replication rate limit for the whole region. With 0, the rate follows spare capacity.

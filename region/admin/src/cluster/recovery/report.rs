@@ -1,0 +1,106 @@
+//! What a recovery loses, by node and by topic.
+
+use base::{LedgerId, NodeId};
+use managed::{ManagedRecord, read_page};
+use membership::NodeRecord;
+use meta_api::MetaState;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::keys::{self, Key};
+
+/// The report names at most this many topics, those with the most lost entries first.
+const TOPICS_MAX: usize = 1000;
+
+/// What one ledger loses.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LedgerLoss {
+    /// Entries that no survivor was meant to store.
+    pub(super) entries: u64,
+    /// The lost nodes may have confirmed entries that had not reached a survivor yet.
+    pub(super) may_lose_more: bool,
+}
+
+/// The response of the recovery route.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RecoveryReport {
+    /// Whether the recovery was applied.
+    pub recovered: bool,
+    pub survivors: Vec<ReportedNode>,
+    /// The storage nodes that are given up.
+    pub lost_nodes: Vec<ReportedNode>,
+    /// When the survivor with the newest metadata last reached a majority, in Unix milliseconds. Later changes may be lost.
+    pub last_contact_ms: Option<u64>,
+    /// The number of topics that lose or may lose something.
+    pub affected_topics: usize,
+    pub topics: Vec<TopicLoss>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ReportedNode {
+    pub id: NodeId,
+    pub peer_address: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TopicLoss {
+    pub topic: String,
+    /// Entries of which no replica and no offloaded copy survives. An entry is a message or a batch.
+    pub lost_entries: u64,
+    /// Messages may be lost that had not reached a survivor yet.
+    pub may_lose_latest: bool,
+    /// Acknowledgements, or the topic's compacted log or indexes, may be lost.
+    pub may_lose_state: bool,
+}
+
+impl RecoveryReport {
+    pub(super) fn new(
+        metadata: &MetaState,
+        nodes: &BTreeMap<NodeId, NodeRecord>,
+        survivors: &BTreeSet<NodeId>,
+        losses: &BTreeMap<LedgerId, LedgerLoss>,
+    ) -> Self {
+        let storage_nodes = nodes.iter().filter(|(_, record)| record.role.stores());
+        let reported =
+            storage_nodes.map(|(id, record)| ReportedNode { id: *id, peer_address: record.peer_address.clone() });
+        let (survivors, lost_nodes) = reported.partition(|node| survivors.contains(&node.id));
+
+        let logs = metadata.iter_prefix(keys::MANAGED_LEDGERS);
+        let mut topics: Vec<TopicLoss> =
+            logs.filter_map(|(key, stored)| topic_loss(metadata, key, &stored.value, losses)).collect();
+        let affected_topics = topics.len();
+        topics.sort_by_key(|topic| std::cmp::Reverse(topic.lost_entries));
+        topics.truncate(TOPICS_MAX);
+        Self { recovered: false, survivors, lost_nodes, last_contact_ms: None, affected_topics, topics }
+    }
+
+    pub fn survivor_ids(&self) -> BTreeSet<NodeId> {
+        self.survivors.iter().map(|node| node.id).collect()
+    }
+}
+
+/// `None` if the log under this key loses nothing.
+fn topic_loss(
+    metadata: &MetaState,
+    key: &str,
+    stored: &[u8],
+    losses: &BTreeMap<LedgerId, LedgerLoss>,
+) -> Option<TopicLoss> {
+    let Some(Key::ManagedLedger(topic)) = Key::parse(key) else { return None };
+    let record = ManagedRecord::read(stored)?;
+    let prefix = managed::pages_prefix(key);
+    let pages = metadata.iter_prefix(&prefix).filter_map(|(key, page)| read_page(key, &page.value));
+    let chain = pages.flat_map(|(_, ledgers)| ledgers).chain(record.ledgers.iter().map(|ledger| ledger.id));
+
+    let mut loss = TopicLoss { topic: topic.to_string(), ..TopicLoss::default() };
+    let offloaded_up_to = record.offloaded().stored;
+    for lost in chain.filter(|ledger| *ledger > offloaded_up_to).filter_map(|ledger| losses.get(&ledger)) {
+        loss.lost_entries += lost.entries;
+        loss.may_lose_latest |= lost.may_lose_more;
+    }
+    let mut state_ledgers = record.attached_ledgers().map(|ledger| ledger.id).chain(record.cursor_ledger);
+    loss.may_lose_state = state_ledgers.any(|ledger| losses.contains_key(&ledger));
+    (loss.lost_entries > 0 || loss.may_lose_latest || loss.may_lose_state).then_some(loss)
+}

@@ -1,0 +1,94 @@
+//! Asks Kubernetes whether this pod stops because its StatefulSet was scaled down (ADR 0066).
+//!
+//! A pod gets the same SIGTERM for a restart and for a scale-down. Only the StatefulSet's replica count tells them apart.
+//!
+//! **Tests**  Below, and `chaos/live/python/operations/scale_down.py`.
+
+use admin::StopKind;
+use axum::http::header::{ACCEPT, AUTHORIZATION};
+use axum::http::{Request, StatusCode};
+use bytes::Bytes;
+use net::http_client::{Client, Config, Proxies, Tls};
+use net::tls::{ClientTlsOptions, client_config, explain_server};
+use std::path::Path;
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(2);
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
+
+/// `dir` is `[node] kubernetes_dir`. Its files are read each time, because Kubernetes renews the token.
+///
+/// # Errors
+/// A message for the log.
+pub(crate) async fn stop_kind(dir: &Path) -> Result<StopKind, String> {
+    let pod = read(dir, "name")?;
+    let (name, ordinal) = split_pod_name(&pod).ok_or_else(|| format!("the pod {pod} belongs to no StatefulSet"))?;
+    let namespace = read(dir, "namespace")?;
+    let token = read(dir, "token")?;
+    let url = format!("https://{}/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}/scale", api_address()?);
+
+    let request = Request::get(url).header(AUTHORIZATION, format!("Bearer {token}")).header(ACCEPT, "application/json");
+    let request = request.body(Bytes::new()).map_err(|error| format!("invalid request: {error}"))?;
+    let response = client(dir)?.send(request).await.map_err(|error| error.to_string())?;
+    match response.status() {
+        StatusCode::OK => kind_of(response.body(), ordinal),
+        // The release is being uninstalled, and keeps its volumes.
+        StatusCode::NOT_FOUND => Ok(StopKind::Restart),
+        status => Err(format!("the API responds with {status}; the pod needs `get` on statefulsets/scale of {name}")),
+    }
+}
+
+fn read(dir: &Path, name: &str) -> Result<String, String> {
+    let path = dir.join(name);
+    let text = std::fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    Ok(text.trim().to_owned())
+}
+
+/// The name of the StatefulSet, and the pod's ordinal.
+fn split_pod_name(pod: &str) -> Option<(&str, u64)> {
+    let (name, ordinal) = pod.rsplit_once('-')?;
+    Some((name, ordinal.parse().ok()?))
+}
+
+fn api_address() -> Result<String, String> {
+    let variable = |name: &str| std::env::var(name).map_err(|_| format!("the variable {name} is not set"));
+    let host = variable("KUBERNETES_SERVICE_HOST")?;
+    let port = variable("KUBERNETES_SERVICE_PORT")?;
+    Ok(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+}
+
+fn client(dir: &Path) -> Result<Client, String> {
+    let options = ClientTlsOptions { trust: Some(dir.join("ca.crt")), ..ClientTlsOptions::default() };
+    let tls = client_config(&options, &mut Vec::new()).map_err(|error| error.to_string())?;
+    Ok(Client::new(Config {
+        tls: Tls::loaded(Ok(tls), explain_server),
+        // The API is inside the cluster, whatever proxy the pod uses for the object store.
+        proxies: Proxies::from_variables(|_| None, &mut Vec::new()),
+        connect_timeout: TIMEOUT,
+        response_timeout: TIMEOUT,
+        idle_timeout: None,
+        response_bytes_max: RESPONSE_BYTES_MAX,
+    }))
+}
+
+/// A count of 0, which Kubernetes omits, shuts the region down and removes no node.
+fn kind_of(scale: &[u8], ordinal: u64) -> Result<StopKind, String> {
+    let scale: serde_json::Value = serde_json::from_slice(scale).map_err(|error| format!("invalid JSON: {error}"))?;
+    let replicas = scale["spec"]["replicas"].as_u64().unwrap_or(0);
+    Ok(if replicas > 0 && ordinal >= replicas { StopKind::Leave } else { StopKind::Restart })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_pod_beyond_a_positive_replica_count_leaves() {
+        let (name, ordinal) = split_pod_name("east-1-meridian-broker-3").unwrap();
+        assert_eq!(name, "east-1-meridian-broker");
+        let kind = |spec: &str| kind_of(format!(r#"{{"kind": "Scale", "spec": {spec}}}"#).as_bytes(), ordinal);
+        assert_eq!(kind(r#"{"replicas": 3}"#), Ok(StopKind::Leave));
+        assert_eq!(kind(r#"{"replicas": 4}"#), Ok(StopKind::Restart));
+        assert_eq!(kind("{}"), Ok(StopKind::Restart));
+    }
+}
