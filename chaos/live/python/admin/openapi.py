@@ -17,6 +17,7 @@ from tokens import Keys
 Json = dict[str, Any]
 NAMES = {"domain": "persistent", "tenant": "public", "namespace": "default", "topic": "orders", "cluster": "standalone"}
 TOPIC = "/topics/{domain}/{tenant}/{namespace}/{topic}"
+PULSAR = "/admin/v2/meridian/pulsar"
 
 
 def operations(document: Json) -> Iterator[tuple[str, str, Json]]:
@@ -77,12 +78,16 @@ def check_messages(document: Json, url: str, token: str) -> None:
     call("post", TOPIC + "/subscription/{subscription}/ack", json={"messageIds": [message["messageId"]]})
 
     sockets = [(template, operation) for _, template, operation in operations(document) if "101" in operation["responses"]]
+    sockets.remove((PULSAR, document["paths"][PULSAR]["get"]))
     assert len(sockets) == 5
     for template, operation in sockets:
         target = f"{url.replace('http', 'ws')}{path_of(template, operation)}?token={token}&topics=orders&subscriptionType=Shared"
         subprotocols = ["mqtt"] if template == "/mqtt" else None
         with closing(websocket.create_connection(target, subprotocols=subprotocols, timeout=30)) as socket:
             assert socket.getstatus() == 101
+
+    with requests.get(url + PULSAR, headers={"Connection": "upgrade", "Upgrade": "pulsar"}, stream=True, timeout=30) as response:
+        assert response.status_code == 101
 
 
 def main(folder: Path) -> None:

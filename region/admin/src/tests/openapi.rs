@@ -56,6 +56,8 @@ fn operation_ids_are_unique_and_follow_the_path() {
         assert_eq!(ids.insert(operation["operationId"].as_str().unwrap(), key.clone()), None, "{key}");
     }
     assert_eq!(ids["getTopicStats"], "get admin/v2/_/_/_/_/stats");
+    assert_eq!(ids["getMeridianPulsar"], "get admin/v2/meridian/pulsar");
+    assert_eq!(ids["postMeridianForwardBrokerByPath"], "post admin/v2/meridian/forward/_/_");
     assert_eq!(ids["putTenantsByTenant"], "put admin/v2/tenants/_");
 }
 

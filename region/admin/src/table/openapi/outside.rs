@@ -1,7 +1,7 @@
 //! The operations that have no row in the route table: `http-protocol`, `server::http` or a worker matches their paths.
 
 use super::Endpoint;
-use crate::Method::{self, Get, Post};
+use crate::Method::{self, Delete, Get, Post, Put};
 use crate::handler::access::{Access, Target};
 use serde_json::{Value, json};
 use tenancy::Operation;
@@ -9,6 +9,9 @@ use tenancy::Operation;
 const PRODUCE: Access = Access::On(Operation::Produce, Target::Topic);
 const CONSUME: Access = Access::On(Operation::Consume, Target::Subscription);
 const READ: Access = Access::On(Operation::ReadMessages, Target::Topic);
+
+const FORWARD: &str = "admin/v2/meridian/forward/:broker/*";
+const FORWARD_SUMMARY: &str = "Run a request on the node that advertises an HTTP address";
 
 /// A method, a pattern, an access rule, a summary, and the details.
 type Row = (Method, &'static str, Access, &'static str, fn() -> Value);
@@ -27,6 +30,11 @@ const ROWS: &[Row] = &[
     (Get, "ws/v2/reader/:domain/:tenant/:namespace/:topic", CONSUME, "Open a WebSocket reader", upgrade),
     (Get, "ws/v3/consumer/:subscription", CONSUME, "Open a WebSocket consumer of several topics", several_topics),
     (Get, "mqtt", Access::Open, "Open an MQTT connection over WebSocket, and log in there; 404 if MQTT is off", upgrade),
+    (Get, "admin/v2/meridian/pulsar", Access::Open, "Open a Pulsar connection, and log in there", pulsar_upgrade),
+    (Get, FORWARD, Access::AnyRole, FORWARD_SUMMARY, forward),
+    (Put, FORWARD, Access::AnyRole, FORWARD_SUMMARY, forward),
+    (Post, FORWARD, Access::AnyRole, FORWARD_SUMMARY, forward),
+    (Delete, FORWARD, Access::AnyRole, FORWARD_SUMMARY, forward),
     (Get, "iceberg/v1/config", Access::AnyRole, "Get the catalog's configuration", Value::default),
     (Get, "iceberg/v1/namespaces", Access::AnyRole, "List the catalog's namespaces", Value::default),
     (Get, "iceberg/v1/namespaces/:levels", Access::AnyRole, "Get a namespace of the catalog", Value::default),
@@ -141,6 +149,20 @@ fn acknowledge() -> Value {
 
 fn upgrade() -> Value {
     json!({ "responses": { "101": { "description": "The WebSocket is open. This document does not describe its messages." } } })
+}
+
+fn pulsar_upgrade() -> Value {
+    json!({
+        "description": "Needs the header `Upgrade: pulsar`, and must be the connection's first request.",
+        "responses": { "101": { "description": "The connection now carries Pulsar's binary protocol." } },
+    })
+}
+
+fn forward() -> Value {
+    json!({
+        "description": "Needs any authenticated role, and the permission of the forwarded request. The response is that of the other \
+            node if it has the header `x-meridian-forwarded`.",
+    })
 }
 
 fn several_topics() -> Value {

@@ -27,7 +27,7 @@ const TAGS: &[(&str, &str, &str)] = &[
     ("Iceberg catalog", "iceberg/", "The read-only part of Iceberg's REST catalog. Needs a worker."),
     ("Geo-replication", "geo/ clusters", "Regions, replication, switchover and failover."),
     ("Monitoring", "metrics status.html livez readyz brokers/health brokers/ready broker-stats/", "Probes, metrics and statistics."),
-    ("Nodes", "brokers bookies/ cluster/ resource-quotas", "The nodes of this region and their settings."),
+    ("Nodes", "brokers bookies/ cluster/ resource-quotas forward/", "The nodes of this region and their settings."),
     ("Diagnostics", "top dispatch/ consumers/ message/ ledger/ offload-store policies-without-effect", "For `meridian top`, `explain`, `trace` and `doctor`."),
     ("Console", "console/", "The data of the console's pages."),
     ("Workers", "worker", "The workers, and the requests that they send to the region."),
