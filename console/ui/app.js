@@ -717,7 +717,7 @@ let o=n.get("search")??"",s=w(()=>Gt(t),[t],le),r=w(async()=>o?Gt(t,o):null,[t,o
       <strong>RPO ${H(l.ageMs)}.</strong> If ${e.region} failed now, ${S}.${d>0&&` This excludes ${C(d,"namespace")} without replication.`}<//>`}
     <${Q} title="Links">
       <${uo} own=${e.region} links=${c} />
-      <${E} columns=${hp} rows=${c} empty=${i`No other region is registered: see <code>meridian admin clusters create</code>.`} />
+      <${E} columns=${hp} rows=${c} empty=${i`No other region is registered: connect one with <code>meridian geo connect</code>.`} />
     <//>
     <${Q} title="Replicated namespaces" tools=${i`<${ve} label="Search namespaces" value=${o} />`}>
       <${E} columns=${h} rows=${u} id=${y=>y.name} empty=${o?"No namespace matches.":"No namespace is replicated."} />

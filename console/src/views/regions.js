@@ -141,7 +141,7 @@ export function Regions({ caller, scope, query }) {
     }
     <${Panel} title="Links">
       <${RegionMap} own=${caller.region} links=${links} />
-      <${Table} columns=${LINKS} rows=${links} empty=${html`No other region is registered: see <code>meridian admin clusters create</code>.`} />
+      <${Table} columns=${LINKS} rows=${links} empty=${html`No other region is registered: connect one with <code>meridian geo connect</code>.`} />
     <//>
     <${Panel} title="Replicated namespaces" tools=${html`<${Search} label="Search namespaces" value=${search} />`}>
       <${Table} columns=${columns} rows=${namespaces} id=${(/** @type {Replicated} */ row) => row.name} empty=${search ? "No namespace matches." : "No namespace is replicated."} />

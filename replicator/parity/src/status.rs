@@ -336,10 +336,8 @@ impl RemoteStatus {
         let (is_well, state, advice) = match (is_needed, is_up, address) {
             (false, _, _) if self.topics == 0 => (true, "nothing is replicated there".to_owned(), None),
             (_, false, None) => {
-                let advice = format!(
-                    "set its address: meridian admin clusters update {name} --replicator-url quic://HOST:6660 \
-                     --replicator-trust \"$(cat ca.pem)\""
-                );
+                let advice =
+                    format!("run `meridian geo connect --peer-admin-url URL` with the admin URL of region {name}");
                 (false, "no address is known".to_owned(), Some(advice))
             }
             (_, false, Some(address)) => {

@@ -40,10 +40,8 @@ impl Admin {
     ) {
         let unknown = request.among.iter().find(|region| env.core.region_number(region).is_none());
         if let Some(region) = unknown {
-            let reason = format!(
-                "region {region} has no number here: register it with `meridian admin clusters create {region} \
-                 --region-number N`, or leave it out"
-            );
+            let reason =
+                format!("region {region} has no number here: connect it with `meridian geo connect`, or leave it out");
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         let rest_ms = env.limits.reserve_digest(env.now.mono, PAGE_BYTES); // I2

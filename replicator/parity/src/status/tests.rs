@@ -123,7 +123,7 @@ fn an_unhealthy_region_is_reported_with_a_remedy() {
     let far = RegionConnection { by: vec!["north".to_owned()], ..up() };
     assert_eq!(judged(far, Some("full")).0, "reached via north, but 1 of 1 topic not moving");
     let (_, advice) = judged(RegionConnection { address: None, ..down }, None);
-    assert!(advice.contains("--replicator-url"), "{advice}");
+    assert!(advice.contains("geo connect --peer-admin-url"), "{advice}");
     let (state, advice) = judged(up(), Some("the remote region refuses the topic"));
     assert_eq!(state, "connected, but 1 of 1 topic not moving");
     assert_eq!(advice, "persistent://acme/a/t: the remote region refuses the topic");

@@ -105,7 +105,7 @@ impl Plan {
         for name in strings(names).filter(|name| strings(&self.clusters).all(|known| known != *name)) {
             let known = &self.clusters;
             self.errors.push(format!(
-                "{what}: there is no cluster {name}, only {known}: see `meridian admin clusters create`"
+                "{what}: there is no cluster {name}, only {known}: connect that region with `meridian geo connect`"
             ));
         }
     }

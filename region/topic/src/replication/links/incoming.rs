@@ -66,7 +66,7 @@ impl Links {
     ) -> bool {
         let mut refuse = |retry, reason| send(env.out, from, RegionFrame::Refused { link: number, retry, reason });
         let Some(sender) = env.core.region_number(from) else {
-            refuse(true, format!("region {from} has no number here; register the cluster first"));
+            refuse(true, format!("region {from} has no number here; run `meridian geo connect` first"));
             return false;
         };
         let region = if let LinkKind::Backfill(origin) = kind { *origin } else { sender };
