@@ -203,6 +203,31 @@ def a_backup_is_taken_and_restored(world):
     assert len(world.must("consume", "copy/shop/paid", "--from", "earliest", "-n", "40").split()) == 40
 
 
+def a_migration_needs_one_port_of_its_target_and_two_of_its_source(world):
+    west_admin = f"http://{world.west.host}:{world.west.ports['http']}"
+    west_service = f"pulsar://{world.west.host}:{world.west.ports['pulsar']}"
+    for tenant, source_admin, source_service, target in (
+        ("inbound", west_admin, west_service, world.forwarded_port),
+        ("outbound", world.http, world.pulsar, west_admin),
+    ):
+        topic = f"{tenant}/shop/paid"
+        world.must("admin", "tenants", "create", tenant, url=source_admin)
+        world.must("admin", "namespaces", "create", f"{tenant}/shop", url=source_admin)
+        world.must("topic", "create", topic, "-p", str(PARTITIONS), url=source_admin)
+        world.must("admin", "topics", "create-subscription", topic, "-s", "app", url=source_admin)
+        world.must("produce", topic, "-m", "{{n}}", "--key", "key-{{n}}", "-n", "96", url=source_admin)
+        source = ("--from", source_service, "--from-admin", source_admin, "--from-auth-token", f"token:{world.token}")
+        world.must("migrate", *source, "--tenant", tenant, "--once", "--verify", "--yes", url=target)
+        assert len(world.must("consume", topic, "-s", "app", "-n", "96", url=target).split()) == 96
+
+
+def benchmarks_run_through_one_port(world):
+    files = ("--out", Path(world.folder, "bench.json"), "--disk", world.folder)
+    for url in (world.forwarded_port, world.pulsar):
+        world.must("bench", "publish", "--service-url", url, *files, "--duration", "1s", "--rounds", "1", "--rate", "2000")
+        world.must("bench", "topics", "--service-url", url, *files, "--count", "30")
+
+
 def geo_commands_need_one_port_of_each_region(world):
     east = world.east.nodes[0]
     for own, other in ((east, world.west), (world.west, east)):
@@ -246,6 +271,8 @@ def main(folder):
         the_owner_sees_the_client_address_and_role,
         only_authenticated_requests_to_nodes_are_forwarded,
         a_backup_is_taken_and_restored,
+        a_migration_needs_one_port_of_its_target_and_two_of_its_source,
+        benchmarks_run_through_one_port,
         geo_commands_need_one_port_of_each_region,
         addresses_that_drop_packets_are_given_up,
         doctor_still_finds_a_dead_node,

@@ -267,7 +267,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // Behind HAProxy with the PROXY protocol, every port knows the client's address. Untrusted and bad headers are refused.
     waiting("proxies/proxy_protocol.py", 40),
     // The commands work through one forwarded port or one load balancer, while no advertised address is reachable.
-    busy("proxies/one_port.py", 60),
+    busy("proxies/one_port.py", 80),
     // A role's rate is shared by protocols and shards, is managed by Kafka's admin client, and reaches a standby and a backup.
     waiting("quotas/roles_in_regions.py", 40),
     // Decompression is billed, and does not delay another tenant.
