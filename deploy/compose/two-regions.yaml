@@ -11,6 +11,9 @@ x-image: &image
 
 x-server: &server
   <<: *image
+  environment:
+    # Otherwise a region that has lost its volume would serve an empty public/default as a second primary.
+    MERIDIAN_SERVER__CREATE_PUBLIC_DEFAULT: "false"
   healthcheck:
     test: [CMD, meridian, admin, clusters, list]
     interval: 5s
@@ -89,11 +92,23 @@ services:
       connect: {condition: service_completed_successfully}
       witness: {condition: service_healthy}
 
+  create-namespace:
+    <<: *setup
+    command: [admin, apply, /namespace.yaml, --yes]
+    configs:
+      - namespace.yaml
+    depends_on:
+      add-witness: {condition: service_completed_successfully}
+
   protect:
     <<: *setup
     command: [geo, protect, --namespace=public/default, --primary=east, --standby=west, --auto-failover=5s]
     depends_on:
-      add-witness: {condition: service_completed_successfully}
+      create-namespace: {condition: service_completed_successfully}
+
+configs:
+  namespace.yaml:
+    content: "{version: 1, tenants: {public: {namespaces: {default: {}}}}}"
 
 volumes:
   east:

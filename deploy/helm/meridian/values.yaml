@@ -43,6 +43,7 @@ meridian:
     loadBalancerSourceRanges: []
     # For regions and witnesses outside the cluster: a UDP Service for each pod that stores messages, advertised as POD_NAME-quic.DOMAIN.
     # `meridian geo connect` then registers the external addresses. The type and the source ranges above apply.
+    # Such a region does not create the namespace public/default.
     replication:
       enabled: false
       # For the UDP Services, over those above. Some load balancers need a health check on the TCP port broker.ports.http.

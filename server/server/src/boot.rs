@@ -191,7 +191,9 @@ impl Server {
         let changes = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), regions, watchers);
         task::spawn(pool.handle(), "meta-watch", changes);
         task::spawn(pool.handle(), "data-format", format::watch_for_copies(meta.clone(), config.data.clone()));
-        task::spawn(pool.handle(), "protected-namespaces", emptied::keep_list(meta.clone(), identity_dir(&config)));
+        let creates_public_default = config.create_defaults && config.create_public_default;
+        let protected = emptied::keep_list(meta.clone(), identity_dir(&config), creates_public_default);
+        task::spawn(pool.handle(), "protected-namespaces", protected);
 
         let peers = cluster.as_ref().map(|cluster| Arc::clone(&cluster.endpoint));
         let call_handler = cluster.as_ref().map(|cluster| Arc::clone(&cluster.handler));

@@ -78,8 +78,8 @@ impl Records {
 }
 
 /// Keeps the list equal to the metadata, for as long as the node runs.
-pub(crate) async fn keep_list(meta: MetaHandle, identity_dir: PathBuf) {
-    let mut file = ListFile { identity_dir, has_failed: false };
+pub(crate) async fn keep_list(meta: MetaHandle, identity_dir: PathBuf, creates_public_default: bool) {
+    let mut file = ListFile { identity_dir, creates_public_default, has_failed: false };
     let mut is_first = true;
     loop {
         let Ok(mut watch) = meta.watch(&[keys::CLUSTERS, keys::PRIMARIES, keys::EMPTIED]).await else {
@@ -126,6 +126,8 @@ fn report(emptied: &BTreeSet<NamespaceName>) {
 
 struct ListFile {
     identity_dir: PathBuf,
+    /// Otherwise an empty region has no namespace that it could serve as a second primary.
+    creates_public_default: bool,
     /// The log has the failure of the last write.
     has_failed: bool,
 }
@@ -135,10 +137,10 @@ impl ListFile {
     async fn store(&mut self, list: BTreeSet<NamespaceName>) -> bool {
         let dir = self.identity_dir.clone();
         let error = task::run_blocking(move || write_list(&dir, &list)).await.and_then(Result::err);
-        if let Some(error) = error.as_ref().filter(|_| !self.has_failed) {
+        if let Some(error) = error.as_ref().filter(|_| self.creates_public_default && !self.has_failed) {
             tracing::warn!(
-                "{} cannot be written: {error}. If this region loses its disks, it may serve protected namespaces as a second primary. \
-                 Make the directory writable, or do not let the region restart on empty disks",
+                "{} cannot be written: {error}. If this region loses its disks, it may serve public/default as a second primary. \
+                 Make the directory writable, or set [server] create_public_default = false",
                 self.identity_dir.join(FILE).display()
             );
         }

@@ -56,7 +56,9 @@ def one_server_keeps_its_messages(podman: Podman) -> None:
 
 def two_regions_fail_over(podman: Podman) -> None:
     compose = compose_of(podman, "two-regions.yaml")
-    compose("run", "--rm", "protect")
+    # Repeating it is harmless.
+    for _ in range(2):
+        compose("run", "--rm", "protect")
     assert "west may be elected" in compose("exec", "east", "meridian", "geo", "status")
 
     # West redirects this client to a published port of east.
@@ -76,6 +78,12 @@ def two_regions_fail_over(podman: Podman) -> None:
     until("east follows west", lambda: primary_known_at(8080) == "west", 60)
     assert must("consume", "orders", "-s", "host", "--from", "earliest", "-n", "2", EAST_URL) == "before\nafter\n"
     compose("exec", "east", "meridian", "geo", "failback", "--namespace=public/default", "--to=east")
+
+    # West on an empty volume is no second primary.
+    compose("down", "--volumes", "west")
+    compose("up", "--detach", "--wait")
+    assert must("admin", "namespaces", "list", "public", "-o", "json", "--admin-url=http://localhost:8081").strip() == "[]"
+    assert run("produce", "orders", "-m", "lost", WEST_URL)[0] != 0
     compose("--profile=setup", "down", "--volumes")
 
 

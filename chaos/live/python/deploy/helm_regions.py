@@ -179,6 +179,9 @@ def region_at(admin_url: str) -> str | None:
 def connect_and_protect(east_url: str, west_url: str, witness: KubernetesCluster) -> None:
     """The commands of docs/guides/install.md."""
     until("the load balancers listen", lambda: (region_at(east_url), region_at(west_url)) == ("east", "west"))
+    # A region on empty volumes has nothing to serve as a second primary, and has its transaction coordinators.
+    for tenant, namespaces in (("public", []), ("pulsar", ["pulsar/system"])):
+        assert json.loads(must("admin", "namespaces", "list", tenant, "--admin-url", west_url, "-o", "json")) == namespaces
     said = must("geo", "connect", "--admin-url", east_url, "--peer-admin-url", west_url, "-o", "json")
     assert said.count("-quic.east.example.com:6660") == 3 and "cluster.local" not in said, said
     must("geo", "add-witness", "--admin-url", east_url, "--url", f"http://{witness.pods[0].address}:8080")

@@ -13,6 +13,8 @@
 {{- $_ := merge $server (dict "pulsar_port" $ports.pulsar "http_port" $ports.http "quic_port" $ports.quic) }}
 {{- if .Values.meridian.insecure }}{{ $_ := set $server "insecure" true }}{{ end }}
 {{- with .Values.meridian.regionNumber }}{{ $_ := set $server "region_number" . }}{{ end }}
+{{- /* The identity is read-only, so a region on empty volumes cannot know that another region has the data of this namespace. */}}
+{{- if include "meridian.externalReplication" . }}{{ $_ := set $server "create_public_default" false }}{{ end }}
 {{- $node := dict "identity" "/etc/meridian/identity" "peer_port" $ports.peer }}
 {{- with include "meridian.role" . }}{{ $_ := set $node "role" . }}{{ end }}
 {{- if include "meridian.stateless" . }}

@@ -165,13 +165,16 @@ fn number_from_name(region: &RegionName) -> RegionId {
     RegionId(u8::try_from(hash % 255).unwrap_or(0) + 1)
 }
 
-pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName, shards: usize) -> Result<(), BootError> {
+pub(super) async fn create_defaults(meta: &MetaHandle, config: &ServerConfig) -> Result<(), BootError> {
+    let region = &config.region;
+    let shards = config.resources().shards;
     for tenant in ["public", "pulsar"] {
         let Ok(name) = base::TenantName::parse(tenant) else { continue };
         let info = TenantInfo { allowed_clusters: BTreeSet::from([region.clone()]), ..TenantInfo::default() };
         put_if_absent(meta, keys::tenant_key(&name), &info).await?;
     }
-    for (tenant, local) in [("public", "default"), ("pulsar", "system")] {
+    let public_default = config.create_public_default.then_some(("public", "default"));
+    for (tenant, local) in public_default.into_iter().chain([("pulsar", "system")]) {
         let Ok(name) = base::NamespaceName::new(tenant, local) else { continue };
         let bundles = tenancy::Bundles::even(membership::default_bundles(tenancy::BUNDLES_DEFAULT, shards));
         let policies = Policies { bundles, ..Policies::default() }.at_creation(region);

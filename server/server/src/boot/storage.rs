@@ -139,7 +139,7 @@ pub(super) async fn open_metadata(
     let number = records::region_number(&handle, config, identity).await?;
     super::journals::guard(config, &handle).await?;
     if config.create_defaults {
-        records::create_defaults(&handle, &config.region, config.resources().shards).await?;
+        records::create_defaults(&handle, config).await?;
     }
     let ledgers = records::list_ledgers(&handle, number).await?;
     let internal_key = records::internal_key(&handle, config).await;

@@ -79,6 +79,8 @@ pub struct ServerConfig {
     pub insecure: bool,
     /// Create the default tenants and namespaces, such as `public/default`, at the first start.
     pub create_defaults: bool,
+    /// Whether the defaults include `public/default`.
+    pub create_public_default: bool,
     /// It only votes on automatic failovers.
     pub is_witness: bool,
     pub auth: AuthConfig,
@@ -195,6 +197,7 @@ impl ServerConfig {
             shard_port_base: 6700,
             insecure: false,
             create_defaults: true,
+            create_public_default: true,
             is_witness: false,
             auth: AuthConfig::default(),
             tls: TlsConfig { refresh_check_s: 300, ..TlsConfig::default() },

@@ -53,6 +53,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "insecure" "" (flag config.insecure)
     /// Create the tenants `public` and `pulsar` and their default namespaces if they are missing.
     "server" "create_defaults" "" (flag config.create_defaults)
+    /// Whether those include `public/default`. Turn it off in a region that could lose its disks together with its list of protected namespaces.
+    "server" "create_public_default" "" (flag config.create_public_default)
     /// Maximum bytes per message or batch, at most 11 MiB. Metadata may add 9.5 KiB.
     "server" "max_message_size" "maxMessageSize" (number config.message_bytes_max)
     /// Interval between pings to an idle client.
