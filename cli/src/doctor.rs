@@ -16,6 +16,7 @@ use crate::server_cmd::ServerArgs;
 use client::clock;
 use client::exit::Failure;
 use client::runtime::block_on;
+use net::tls::Validity;
 use parity::pluralize;
 use serde_json::{Value, json};
 use server::preflight::StoreReport;
@@ -25,8 +26,6 @@ use term::format::OutputArgs;
 
 /// A day in seconds.
 const DAY_S: u64 = 24 * 3600;
-/// The same threshold as the server's log warning.
-const WARN_BEFORE_DAYS: u64 = 30;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct DoctorArgs {
@@ -86,17 +85,20 @@ fn before_start(server: Option<&ServerArgs>) -> Vec<Finding> {
 }
 
 /// `name` is the certificate's metric label; `location` says where it is.
-fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
+fn certificate(name: &str, location: &str, validity: Validity, now_s: u64) -> Finding {
+    let ends_s = validity.not_after_s;
     let (what, remedy) = match name {
-        "region" => {
-            ("the region's certificate", "`meridian identity renew --region NAME --out DIR`, and copy it to every node")
-        }
+        "region" => (
+            "the region's certificate",
+            "let the nodes read ca-key.pem in their identity directory, so that they renew it. Or run `meridian identity renew \
+             --region NAME --out DIR`, and copy the files to every node",
+        ),
         _ => ("the certificate of the TLS listeners", "replace it: it is used without a restart"),
     };
     let date = net::tls::date(ends_s);
     match ends_s.checked_sub(now_s).map(|left_s| left_s / DAY_S) {
         None => Level::Problem.of("certificate", format!("{what}{location} expired on {date}")).remedy(remedy),
-        Some(days) if days < WARN_BEFORE_DAYS => Level::Warning
+        Some(days) if validity.ends_soon(now_s) => Level::Warning
             .of("certificate", format!("{what}{location} expires on {date}, in {}", pluralize(days, "day")))
             .remedy(remedy),
         Some(_) => Level::Ok.of("certificate", format!("{what}{location} is valid until {date}")),

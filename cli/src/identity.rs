@@ -2,6 +2,7 @@
 
 use base::RegionName;
 use client::exit::Failure;
+use net::identity::CaChange;
 use serde_json::json;
 use std::path::PathBuf;
 use term::format::OutputArgs;
@@ -10,7 +11,7 @@ use term::format::OutputArgs;
 pub(crate) enum IdentityCommand {
     /// Create a region's certificate authority (CA) and certificate
     Create(CreateArgs),
-    /// Issue a new certificate from the same CA, before the old one expires
+    /// Issue a new certificate, or replace the CA
     Renew(RenewArgs),
 }
 
@@ -31,8 +32,10 @@ pub(crate) struct CreateArgs {
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Running nodes present the new certificate within seconds. Copy cert.pem and key.pem to every node of the \
-         region.\n\nExample:\n  meridian identity renew --region east --out ./identity"
+    after_help = "Nodes that can read ca-key.pem renew their certificate themselves. After this command, copy the files to every \
+         node of the region, in any order. Running nodes use them within seconds, and tell other regions of a new CA.\n\n\
+         Examples:\n  meridian identity renew --region east --out ./identity\n  \
+         meridian identity renew --region east --out ./identity --new-ca"
 )]
 pub(crate) struct RenewArgs {
     /// The region, as in the nodes' configuration
@@ -41,6 +44,12 @@ pub(crate) struct RenewArgs {
     /// Directory of the region's identity, including the CA key
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
+    /// Also make a new CA with a new key; the former one stays trusted
+    #[arg(long)]
+    new_ca: bool,
+    /// Stop trusting the former CAs, once every node has the files of --new-ca
+    #[arg(long, conflicts_with = "new_ca")]
+    drop_former_ca: bool,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -55,9 +64,16 @@ pub(crate) fn run(command: IdentityCommand) -> Result<(), Failure> {
 
 fn renew(args: &RenewArgs) -> Result<(), Failure> {
     let region = RegionName::parse(&args.region).map_err(|error| Failure::usage(format!("--region: {error}")))?;
-    server::renew_identity(&args.out, &region).map_err(Failure::config)?;
+    let change = if args.new_ca {
+        CaChange::Replace
+    } else if args.drop_former_ca {
+        CaChange::DropFormer
+    } else {
+        CaChange::Keep
+    };
+    net::identity::renew(&args.out, &region, change).map_err(|error| Failure::config(error.to_string()))?;
     let dir = args.out.display().to_string();
-    let text = format!("new certificate of region {region} in {dir}: copy it to its other nodes");
+    let text = format!("new certificate of region {region} in {dir}: copy the files to its other nodes");
     args.output.print(&json!({ "region": region, "directory": dir }), &text)
 }
 

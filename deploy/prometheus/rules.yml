@@ -103,13 +103,16 @@ groups:
           remedy: >-
             At the limit, publishing and new topics are refused. Shorten retention, consume backlogs or delete topics, and confirm with `meridian doctor --running`.
       - alert: MeridianCertificateEnding
-        expr: meridian_certificate_end_seconds - time() < 14 * 86400
+        # The last twentieth of a region's ten years is half a year.
+        expr: >-
+          meridian_certificate_end_seconds - time() < 14 * 86400
+          or meridian_certificate_end_seconds - time() < (meridian_certificate_end_seconds - meridian_certificate_start_seconds) / 20
         labels:
           severity: warning
         annotations:
-          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days'
+          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires soon'
           remedy: >-
-            `meridian doctor --running` shows the expiry. Replace a TLS certificate's files; renew the region's certificate with `meridian identity renew --region NAME --out DIR`.
+            `meridian doctor --running` shows the expiry. Replace a TLS certificate's files. For the region's certificate, let the nodes read ca-key.pem, or run `meridian identity renew`.
       - alert: MeridianVersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (pulsar_version_info)) > 1
         for: 6h

@@ -169,8 +169,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, certificate: region}
             exp_annotations:
-              summary: The region certificate of a expires within 14 days
-              remedy: "`meridian doctor --running` shows the expiry. Replace a TLS certificate's files; renew the region's certificate with `meridian identity renew --region NAME --out DIR`."
+              summary: The region certificate of a expires soon
+              remedy: "`meridian doctor --running` shows the expiry. Replace a TLS certificate's files. For the region's certificate, let the nodes read ca-key.pem, or run `meridian identity renew`."
+
+  - name: a certificate for ten years that has half a year and five minutes left
+    interval: 1m
+    input_series:
+      - {series: 'meridian_certificate_start_seconds{instance="a", certificate="region"}', values: -299591700x10}
+      - {series: 'meridian_certificate_end_seconds{instance="a", certificate="region"}', values: 15768300x10}
+    alert_rule_test:
+      - {alertname: MeridianCertificateEnding, eval_time: 5m}
+      - alertname: MeridianCertificateEnding
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, certificate: region}
+            exp_annotations:
+              summary: The region certificate of a expires soon
+              remedy: "`meridian doctor --running` shows the expiry. Replace a TLS certificate's files. For the region's certificate, let the nodes read ca-key.pem, or run `meridian identity renew`."
 
   - name: an unfinished upgrade, but not a region that runs one old version
     interval: 1m

@@ -8,11 +8,14 @@
 //!
 //! **Tests**  Beside each module; handshakes are tested by `quic` and `peer`.
 
+mod authority;
 mod certificates;
+mod directory;
 mod tls;
 mod trust;
 
-pub use certificates::{Identity, IdentityError};
+pub use certificates::Identity;
+pub use directory::{CaChange, IdentityError, renew};
 pub use tls::{
     CertificatePolicy, RegionVerifier, SingleRegionPolicy, Verifier, client_config, provider, server_config,
 };

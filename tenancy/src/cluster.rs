@@ -3,6 +3,10 @@
 //! Pulsar's ClusterData with three Meridian fields: the replicator's address, its trust anchor, and the region's number. These
 //! are omitted from the JSON while unset.
 
+mod announcement;
+
+pub use announcement::ClusterAnnouncement;
+
 use crate::lenient;
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
@@ -52,6 +56,9 @@ pub struct ClusterData {
     /// It only votes on automatic failovers, and has no namespaces (ADR 0044).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub witness: bool,
+    /// What the region has last announced, or in its own record what it announces. The admin API neither shows nor sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub announced: Option<Box<ClusterAnnouncement>>,
 }
 
 fn region_number<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<RegionId>, D::Error> {

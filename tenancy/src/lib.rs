@@ -67,7 +67,7 @@ pub use backlog::{
 };
 pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError, topic_hash};
 pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, ProxyRules, admit};
-pub use cluster::ClusterData;
+pub use cluster::{ClusterAnnouncement, ClusterData};
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use denial::Denied;
 pub use digest::digest_of;

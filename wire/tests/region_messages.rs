@@ -28,6 +28,7 @@ fn a_message_has_the_bytes_of_a_record_under_its_reserved_key() {
     let namespace = NamespaceName::parse("acme/orders").unwrap();
     let unknown = RawRecord { key: "kafka/later".to_owned(), version: 3, value: None };
     let cases = [
+        (RegionMessage::Cluster { announcement: body() }, policy("cluster", 0, Some("{}"))),
         (RegionMessage::Failover { message: body() }, policy("failover", 0, Some("{}"))),
         (RegionMessage::Inventory { announcement: body() }, policy("inventory", 0, Some("{}"))),
         (RegionMessage::Listeners { announcement: body() }, policy("listeners", 0, Some("{}"))),

@@ -398,15 +398,20 @@ fn clocks(facts: &Facts) -> Option<Finding> {
 
 /// Per kind, the certificates that expire soon, or else the one that expires first.
 fn certificates(facts: &Facts) -> Vec<Finding> {
-    let mut ends: BTreeMap<(&str, u64), Vec<u64>> = BTreeMap::new();
+    let starts = samples(facts, "meridian_certificate_start_seconds");
+    let starts: BTreeMap<_, _> = starts.map(|(id, labels, start_s)| ((id, labels), start_s)).collect();
+    let mut ends: BTreeMap<(&str, u64, u64), Vec<u64>> = BTreeMap::new();
     for (id, labels, ends_s) in samples(facts, "meridian_certificate_end_seconds") {
+        // An older node reports no start.
+        let start_s = starts.get(&(id, labels)).copied().unwrap_or(ends_s);
         let name = labels.split_once("certificate=\"").and_then(|(_, rest)| rest.split('"').next()).unwrap_or_default();
-        ends.entry((name, ends_s)).or_default().push(id);
+        ends.entry((name, ends_s, start_s)).or_default().push(id);
     }
     let mut found = Vec::new();
     let mut last = None;
-    for ((name, ends_s), nodes) in ends {
-        let finding = certificate(name, &format!(" on node {}", short_list(nodes)), ends_s, facts.now_ms / 1000);
+    for ((name, not_after_s, not_before_s), nodes) in ends {
+        let validity = net::tls::Validity { not_before_s, not_after_s };
+        let finding = certificate(name, &format!(" on node {}", short_list(nodes)), validity, facts.now_ms / 1000);
         if last.replace(name) != Some(name) || finding.level > Level::Ok {
             found.push(finding);
         }

@@ -63,8 +63,8 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
     found.extend([Level::Ok.of("resources", &machine.resources), limits(machine), clock(machine)]);
     found.extend(ports(&machine.ports));
     for one in &machine.certificates {
-        found.push(match &one.expires_s {
-            Ok(ends_s) => certificate(one.name, "", *ends_s, machine.now_ms / 1000),
+        found.push(match &one.validity {
+            Ok(validity) => certificate(one.name, "", *validity, machine.now_ms / 1000),
             Err(reason) => Problem.of("certificate", reason),
         });
         found.extend(one.warnings.iter().map(|warning| Warning.of("certificate", warning)));
@@ -211,6 +211,10 @@ mod tests {
 
     const NOW_MS: u64 = EARLIEST_MS + 1_000_000_000;
 
+    fn ending_at(not_after_s: u64) -> net::tls::Validity {
+        net::tls::Validity { not_before_s: 0, not_after_s }
+    }
+
     fn healthy() -> Machine {
         Machine {
             data: "/d".into(),
@@ -230,7 +234,7 @@ mod tests {
             written_ms: Some(NOW_MS - 1),
             clock_source: Some("tsc".to_owned()),
             ports: vec![Port { setting: "--http-port", address: ([127, 0, 0, 1], 80).into(), bound: Ok(()) }],
-            certificates: vec![Certificate { name: "region", expires_s: Ok(NOW_MS), warnings: Vec::new() }],
+            certificates: vec![Certificate { name: "region", validity: Ok(ending_at(NOW_MS)), warnings: Vec::new() }],
         }
     }
 
@@ -260,9 +264,9 @@ mod tests {
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "another with --http-port"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "doctor --running"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrNotAvailable.into()), Problem, "ports", "--bind"),
-            (|m| m.certificates[0].expires_s = Ok(NOW_MS / 1000 - 1), Problem, "certificate", "identity renew"),
-            (|m| m.certificates[0].expires_s = Ok(NOW_MS / 1000 + 90_000), Warning, "certificate", "in 1 day"),
-            (|m| m.certificates[0].expires_s = Err("no such file".into()), Problem, "certificate", "no such file"),
+            (|m| m.certificates[0].validity = Ok(ending_at(NOW_MS / 1000 - 1)), Problem, "certificate", "identity renew"),
+            (|m| m.certificates[0].validity = Ok(ending_at(NOW_MS / 1000 + 90_000)), Warning, "certificate", "in 1 day"),
+            (|m| m.certificates[0].validity = Err("no such file".into()), Problem, "certificate", "no such file"),
         ];
         for (inject, level, code, expected_text) in rows {
             let mut machine = healthy();

@@ -6,8 +6,8 @@ meridian:
   insecure: false
   # 1 to 255, unlike those of joined regions, never changed. Empty: made from clusterName.
   regionNumber:
-  # A Secret with ca.pem, cert.pem and key.pem of `meridian identity create`. Empty: the chart makes one and keeps it, which
-  # needs `helm install`; with `helm template` or Argo CD, name one.
+  # A Secret with the files of `meridian identity create`. Without ca-key.pem in it, the nodes cannot renew their certificate.
+  # Empty: the chart makes one and keeps it, which needs `helm install`; with `helm template` or Argo CD, name one.
   identitySecret: ""
   # Run two pools: storage nodes (bookkeeper.replicaCount), and brokers without volumes (broker.replicaCount or broker.autoscaling).
   # Choose it at the first install.

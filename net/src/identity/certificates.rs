@@ -1,67 +1,53 @@
-//! The region's certificate authority (CA) and the leaf certificate that it presents to peers.
+//! The certificate that a running node presents, and the certificate authorities (CAs) that it trusts for its own region.
 //!
-//! Four files in one directory: `ca.pem`, `ca-key.pem`, `cert.pem`, `key.pem`. They are written to a sibling directory that is
-//! then renamed, so a crash leaves either nothing or a complete identity. An operator may replace them with certificates of a
-//! company CA: the leaf must carry the region's host name and allow both server and client use. Nodes of one region share one
-//! identity: the directory is copied to each of them.
+//! A node that can read the CA's key issues its own certificate before the one in the files expires. It keeps that in memory, so
+//! the directory can be read-only or shared, and the nodes need no coordination (ADR 0069).
 //!
 //! **Invariants**
-//! - I1  all clones present the certificate of the last [`Identity::reload`], so holders need no notification.
-//! - I2  the CA is fixed at startup, because peers are configured to trust it.
+//! - I1  all clones use the result of the last reload or renewal, so holders need no notification.
+//! - I2  a reload is refused if the new files have nothing in common with the CAs in use, because no peer would accept them.
 
-use crate::identity::trust::{Trust, certificates, fingerprint, hex, region_host};
+use crate::identity::authority::{Authority, LIFETIME_S, validity_from};
+use crate::identity::directory::{CA, CA_KEY, CERT, IdentityError, KEY, create, read};
+use crate::identity::tls::{CertificatePolicy, provider};
+use crate::identity::trust::{PresentedChain, Trust, certificates, fingerprint, hex};
+use crate::tls::Validity;
 use base::RegionName;
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-};
 use rustls::client::ResolvesClientCert;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, SignatureScheme};
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::watch;
 
-const CA: &str = "ca.pem";
-const CA_KEY: &str = "ca-key.pem";
-const CERT: &str = "cert.pem";
-const KEY: &str = "key.pem";
-
-const DAY: Duration = Duration::from_secs(24 * 3600);
-/// How long CA and leaf are valid: ten years.
-const VALIDITY: Duration = Duration::from_secs(3653 * 24 * 3600);
-
-/// The region's CA certificate, its own certificate and its private key.
+/// The region's CA certificates, its own certificate and its private key.
 #[derive(Clone)]
 pub struct Identity {
+    region: RegionName,
+    /// I1
+    current: watch::Sender<Credentials>,
+}
+
+#[derive(Clone)]
+struct Credentials {
     ca_pem: Arc<str>,
-    fingerprint: [u8; 32],
-    /// I1. Leaf first, then the CA, so that a peer that knows only the CA's fingerprint finds it.
-    certified_key: Arc<RwLock<Arc<CertifiedKey>>>,
+    /// The leaf, the intermediates, and then the CAs, so that a peer that knows only a CA's fingerprint finds it.
+    certified_key: Arc<CertifiedKey>,
+    /// Of the certificate whose expiry ends the chain.
+    validity: Validity,
+    /// `None` without the key of a trusted CA.
+    authority: Option<Arc<Authority>>,
 }
 
 impl std::fmt::Debug for Identity {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Identity").field("fingerprint", &self.fingerprint()).finish_non_exhaustive()
     }
-}
-
-/// Failure to load or create an identity.
-#[derive(Debug, thiserror::Error)]
-pub enum IdentityError {
-    #[error("region identity: cannot use {path}: {source}")]
-    File {
-        path: PathBuf,
-        #[source]
-        source: io::Error,
-    },
-    #[error("region identity in {path}: {rule}")]
-    Invalid { path: PathBuf, rule: String },
 }
 
 impl Identity {
@@ -75,66 +61,75 @@ impl Identity {
         if !key.try_exists().map_err(|source| IdentityError::File { path: key, source })? {
             create(dir, region)?;
         }
-        let ca = read(dir, CA)?;
-        let shown = shown(dir, &ca, region)?;
-        let fingerprint = certificates(&ca).and_then(|list| list.first().map(fingerprint)).unwrap_or_default();
-        Ok(Self { ca_pem: ca.into(), fingerprint, certified_key: Arc::new(RwLock::new(Arc::new(shown))) })
+        Ok(Self { region: region.clone(), current: watch::Sender::new(Credentials::load(dir, region)?) })
     }
 
-    /// Reloads certificate and key from `dir`; later handshakes present them (I1). Invalid files change nothing.
+    /// Reloads the files in `dir` for later handshakes (I1). Invalid files change nothing.
     ///
     /// # Errors
-    /// [`IdentityError`] as at startup, and for a certificate issued by a different CA than the original one (I2).
-    pub fn reload(&self, dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
-        let fresh = Arc::new(shown(dir, &self.ca_pem, region)?);
-        *self.certified_key.write().unwrap_or_else(PoisonError::into_inner) = fresh;
+    /// [`IdentityError`] as at startup, and for the files of an unrelated CA (I2).
+    pub fn reload(&self, dir: &Path) -> Result<(), IdentityError> {
+        let fresh = Credentials::load(dir, &self.region)?;
+        let trust = Trust::Pem(self.ca_pem());
+        let is_trusted = verify(&trust, &self.region, &fresh.certified_key.cert, UnixTime::now().as_secs()).is_ok();
+        if !is_trusted && !trust.shares_authority_with(&Trust::Pem(fresh.ca_pem.to_string())) {
+            let rule = format!(
+                "{CA} has none of the CAs in use, so other nodes and regions would refuse {CERT}: keep the former CA in {CA} until \
+                 every node has the new one, or use `meridian identity renew --new-ca`"
+            );
+            return Err(IdentityError::invalid(dir, rule));
+        }
+        self.current.send_replace(fresh);
         Ok(())
     }
 
     /// The files that [`Self::reload`] reads.
-    pub fn files(dir: &Path) -> [PathBuf; 2] {
-        [CERT, KEY].map(|name| dir.join(name))
+    pub fn files(dir: &Path) -> [PathBuf; 4] {
+        [CA, CA_KEY, CERT, KEY].map(|name| dir.join(name))
     }
 
-    /// Replaces the certificate and key in `dir` with new ones issued by the CA there. The files keep their owner, group and
-    /// mode, so a server can still read them after root has renewed them.
+    /// Issues a new certificate if this node has the CA's key, and the current one is in the last third of its validity. Returns
+    /// whether it did.
     ///
     /// # Errors
-    /// [`IdentityError`] when the CA key is missing or does not belong to this region.
-    pub fn renew(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
-        let invalid = |rule: String| IdentityError::Invalid { path: dir.to_owned(), rule };
-        let ca = read(dir, CA)?;
-        let ca_key = read(dir, CA_KEY)?;
-        let ca_key = KeyPair::from_pem(&ca_key).map_err(|error| invalid(format!("{CA_KEY}: {error}")))?;
-        let generated = ca_params(region).and_then(|params| issue(region, &Issuer::new(params, ca_key)));
-        let (cert, key) = generated.map_err(|error| invalid(format!("a certificate cannot be made: {error}")))?;
-        validate(&ca, &cert, &key, region).map_err(|_| {
-            invalid(format!("{CA_KEY} is not the key of {CA}: ask the CA that issued {CERT} for a new one"))
-        })?;
-        for (name, text) in [(KEY, key), (CERT, cert)] {
-            let path = dir.join(name);
-            replace(&path, &text).map_err(|source| IdentityError::File { path, source })?;
-        }
-        Ok(())
+    /// Why the certificate cannot be issued.
+    pub fn renew_if_due(&self, now_s: u64) -> Result<bool, String> {
+        let current = self.current.borrow().clone();
+        let Some(renewed) = current.renewed(&self.region, now_s)? else { return Ok(false) };
+        self.current.send_replace(renewed);
+        Ok(true)
     }
 
-    /// PEM of the CA certificate: what peers put into `replicatorTrust`.
-    pub fn ca_pem(&self) -> &str {
-        &self.ca_pem
+    /// PEM of the CA certificates: what peers put into `replicatorTrust`.
+    pub fn ca_pem(&self) -> String {
+        self.current.borrow().ca_pem.to_string()
     }
 
-    /// SHA-256 of the CA certificate (DER), 64 lower-case hexadecimal digits: the short form of `replicatorTrust`.
+    /// Waits until [`Self::ca_pem`] differs from `known`.
+    pub async fn wait_for_other_ca(&self, known: &str) {
+        // It fails only without a sender, and `self` is one.
+        let _ = self.current.subscribe().wait_for(|current| *current.ca_pem != *known).await;
+    }
+
+    /// SHA-256 of the first CA certificate (DER), 64 lower-case hexadecimal digits: the short form of `replicatorTrust`.
     pub fn fingerprint(&self) -> String {
-        hex(&self.fingerprint)
+        hex(&certificates(&self.ca_pem()).and_then(|list| list.first().map(fingerprint)).unwrap_or_default())
     }
 
-    /// The certificate currently presented to peers.
-    pub fn certificate(&self) -> CertificateDer<'static> {
-        self.certified_key().cert.first().cloned().unwrap_or_else(|| CertificateDer::from(Vec::new()))
+    /// The time in which peers accept the presented certificate. An intermediate may end it before the certificate's own expiry.
+    pub fn validity(&self) -> Validity {
+        self.current.borrow().validity
     }
 
     fn certified_key(&self) -> Arc<CertifiedKey> {
-        Arc::clone(&self.certified_key.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.current.borrow().certified_key)
+    }
+}
+
+/// Accepts the other nodes of this region.
+impl CertificatePolicy for Identity {
+    fn check(&self, chain: PresentedChain<'_>, provider: &Arc<CryptoProvider>) -> Result<(), rustls::Error> {
+        Trust::Pem(self.ca_pem()).verify(&self.region, chain, provider)
     }
 }
 
@@ -154,233 +149,89 @@ impl ResolvesClientCert for Identity {
     }
 }
 
-fn read(dir: &Path, name: &str) -> Result<String, IdentityError> {
-    let path = dir.join(name);
-    let text = fs::read_to_string(&path).map_err(|source| IdentityError::File { path, source })?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned()) // Some editors leave a byte-order mark.
-}
-
-fn shown(dir: &Path, ca: &str, region: &RegionName) -> Result<CertifiedKey, IdentityError> {
-    validate(ca, &read(dir, CERT)?, &read(dir, KEY)?, region)
-        .map_err(|rule| IdentityError::Invalid { path: dir.to_owned(), rule })
-}
-
-/// Checks that the parts fit together and name the region.
-fn validate(ca: &str, cert: &str, key: &str, region: &RegionName) -> Result<CertifiedKey, String> {
-    let authorities = certificates(ca).filter(|list| !list.is_empty()).ok_or("ca.pem holds no certificate")?;
-    let mut chain = certificates(cert).filter(|list| !list.is_empty()).ok_or("cert.pem holds no certificate")?;
-    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|error| format!("key.pem: {error}"))?;
-    for authority in authorities {
-        if !chain.contains(&authority) {
-            chain.push(authority);
+impl Credentials {
+    fn load(dir: &Path, region: &RegionName) -> Result<Self, IdentityError> {
+        let invalid = |rule: String| IdentityError::invalid(dir, rule);
+        let parse = |name: &str, text: &str| {
+            let list = certificates(text).filter(|list| !list.is_empty());
+            list.ok_or_else(|| invalid(format!("{name} holds no certificate")))
+        };
+        let ca_pem = read(dir, CA)?;
+        let authorities = parse(CA, &ca_pem)?;
+        let mut chain = parse(CERT, &read(dir, CERT)?)?;
+        let key = PrivateKeyDer::from_pem_slice(read(dir, KEY)?.as_bytes());
+        let key = key.map_err(|error| invalid(format!("{KEY}: {error}")))?;
+        let authority = read(dir, CA_KEY).ok().and_then(|key| Authority::find(&authorities, &key)).map(Arc::new);
+        for certificate in authorities {
+            if !chain.contains(&certificate) {
+                chain.push(certificate);
+            }
         }
+
+        // A node that can replace an expired certificate only checks that it was one of this region.
+        let now_s = UnixTime::now().as_secs();
+        let replaceable = Validity::of(&chain[0]).filter(|_| authority.is_some());
+        let checked_at_s = replaceable.map_or(now_s, |leaf| leaf.not_after_s.min(now_s));
+        let loaded = Self::new(region, ca_pem.into(), (chain, key), authority, checked_at_s).map_err(invalid)?;
+        Ok(loaded.renewed(region, now_s).map_err(invalid)?.unwrap_or(loaded))
     }
-    let provider = crate::identity::tls::provider();
-    let presented =
-        crate::identity::trust::PresentedChain { leaf: &chain[0], intermediates: &chain[1..], now: UnixTime::now() };
-    Trust::Pem(ca.to_owned()).verify(region, presented, &provider).map_err(|error| match error {
-        rustls::Error::InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
-            format!("cert.pem has expired: `meridian identity renew --region {region} --out DIR` makes a new one")
-        }
-        _ => format!(
-            "cert.pem is not a certificate of region {region} issued by ca.pem ({error}); was the region renamed?"
-        ),
-    })?;
-    CertifiedKey::from_der(chain, key, &provider).map_err(|error| format!("key.pem does not fit cert.pem: {error}"))
-}
 
-/// The four files' contents.
-struct GeneratedFiles {
-    ca: String,
-    ca_key: String,
-    cert: String,
-    key: String,
-}
+    /// Checks that the parts fit together, and name the region.
+    fn new(
+        region: &RegionName,
+        ca_pem: Arc<str>,
+        (chain, key): (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>),
+        authority: Option<Arc<Authority>>,
+        now_s: u64,
+    ) -> Result<Self, String> {
+        let trust = Trust::Pem(ca_pem.to_string());
+        verify(&trust, region, &chain, now_s).map_err(|error| match error {
+            rustls::Error::InvalidCertificate(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
+                format!(
+                    "{CERT} has expired: let the server read {CA_KEY}, or make a new one with `meridian identity renew --region \
+                     {region} --out DIR`"
+                )
+            }
+            _ => format!(
+                "{CERT} is not a certificate of region {region} issued by {CA} ({error}); was the region renamed?"
+            ),
+        })?;
 
-fn generate(region: &RegionName) -> Result<GeneratedFiles, rcgen::Error> {
-    let ca_params = ca_params(region)?;
-    let ca_key = crate::crypto::generate_key()?;
-    let ca = ca_params.self_signed(&ca_key)?.pem();
-    let ca_key_pem = ca_key.serialize_pem();
-    let (cert, key) = issue(region, &Issuer::new(ca_params, ca_key))?;
-    Ok(GeneratedFiles { ca, ca_key: ca_key_pem, cert, key })
-}
+        // The dates of a trusted CA are not checked, and a cross-certificate may not be needed.
+        let ends_chain = |validity: &Validity| {
+            validity.not_after_s >= now_s && verify(&trust, region, &chain, validity.not_after_s + 1).is_err()
+        };
+        let ending = chain.iter().filter_map(Validity::of).filter(ends_chain);
+        let validity = ending.min_by_key(|validity| validity.not_after_s);
+        let validity = validity.ok_or_else(|| format!("the dates of {CERT} cannot be read"))?;
 
-/// Constant per region except for the dates, so that certificates issued later name the same issuer.
-fn ca_params(region: &RegionName) -> Result<CertificateParams, rcgen::Error> {
-    let mut params = CertificateParams::new(Vec::default())?;
-    params.distinguished_name.push(DnType::CommonName, common_name("Meridian region CA", region));
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    set_dates(&mut params);
-    Ok(params)
-}
-
-/// Validity starts one day ago, to tolerate clock skew.
-fn set_dates(params: &mut CertificateParams) {
-    let start = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(UnixTime::now().as_secs()) - DAY;
-    params.not_before = start;
-    params.not_after = start + DAY + VALIDITY;
-}
-
-/// Issues the region's leaf certificate and key.
-fn issue(region: &RegionName, issuer: &Issuer<'_, KeyPair>) -> Result<(String, String), rcgen::Error> {
-    let mut params = CertificateParams::new(vec![region_host(region)])?;
-    params.distinguished_name.push(DnType::CommonName, common_name("Meridian region", region));
-    params.use_authority_key_identifier_extension = true;
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-    set_dates(&mut params);
-    let key = crate::crypto::generate_key()?;
-    Ok((params.signed_by(&key, issuer)?.pem(), key.serialize_pem()))
-}
-
-/// X.509 limits a common name to 64 characters; it is only for display.
-fn common_name(prefix: &str, region: &RegionName) -> String {
-    format!("{prefix} {region}").chars().take(64).collect()
-}
-
-fn create(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
-    let generated = generate(region).map_err(|error| IdentityError::Invalid {
-        path: dir.to_owned(),
-        rule: format!("certificates cannot be made: {error}"),
-    })?;
-    let at = |path: &Path| {
-        let path = path.to_owned();
-        move |source| IdentityError::File { path, source }
-    };
-    let fresh = dir.with_extension("new");
-    if fresh.exists() {
-        fs::remove_dir_all(&fresh).map_err(at(&fresh))?;
+        let certified_key = CertifiedKey::from_der(chain, key, &provider());
+        let certified_key = certified_key.map_err(|error| format!("{KEY} does not fit {CERT}: {error}"))?;
+        Ok(Self { ca_pem, certified_key: Arc::new(certified_key), validity, authority })
     }
-    files::create_dir_durable(&fresh).map_err(at(&fresh))?;
-    for (name, text) in [(CA, generated.ca), (CA_KEY, generated.ca_key), (CERT, generated.cert), (KEY, generated.key)] {
-        let path = fresh.join(name);
-        write_private(&path, &text).map_err(at(&path))?;
-    }
-    // Fsync before the rename, so that a power failure cannot leave an incomplete identity.
-    files::sync_dir(&fresh).map_err(at(&fresh))?;
-    // Renaming replaces an empty directory and refuses one that holds anything.
-    fs::rename(&fresh, dir).map_err(at(dir))?;
-    let parent = dir.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
-    files::sync_dir(parent).map_err(at(parent))
-}
 
-fn remove(path: &Path) -> io::Result<()> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
+    /// `None` if no renewal is due or possible.
+    fn renewed(&self, region: &RegionName, now_s: u64) -> Result<Option<Self>, String> {
+        let Validity { not_before_s, not_after_s } = self.validity;
+        let lifetime_s = not_after_s.saturating_sub(not_before_s).min(LIFETIME_S);
+        let is_due = now_s + lifetime_s / 3 >= not_after_s;
+        let Some(authority) = self.authority.as_ref().filter(|_| is_due) else { return Ok(None) };
+
+        // The start stays, so that the certificate is still valid after a clock that was far ahead has been corrected.
+        let validity = Validity { not_before_s, ..validity_from(now_s) };
+        let leaf = authority.issue(region, validity);
+        let leaf = leaf.map_err(|error| format!("{CA_KEY} cannot issue a certificate: {error}"))?;
+        let mut chain = self.certified_key.cert.clone();
+        chain[0] = leaf.certificate;
+        Self::new(region, Arc::clone(&self.ca_pem), (chain, leaf.key.into()), self.authority.clone(), now_s).map(Some)
     }
 }
 
-fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let beside = path.with_extension("new");
-    remove(&beside)?;
-    write_private(&beside, text)?;
-    // Only root can change the owner. For another user, the new file stays private.
-    if let Ok(old) = fs::metadata(path)
-        && chown(&beside, Some(old.uid()), Some(old.gid())).is_ok()
-    {
-        fs::set_permissions(&beside, old.permissions())?;
-    }
-    fs::rename(&beside, path)
-}
-
-fn write_private(path: &Path, text: &str) -> io::Result<()> {
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()
+/// `chain` is not empty.
+fn verify(trust: &Trust, region: &RegionName, chain: &[CertificateDer<'_>], at_s: u64) -> Result<(), rustls::Error> {
+    let now = UnixTime::since_unix_epoch(Duration::from_secs(at_s));
+    trust.verify(region, PresentedChain { leaf: &chain[0], intermediates: &chain[1..], now }, &provider())
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use std::os::unix::fs::PermissionsExt;
-
-    fn region(name: &str) -> RegionName {
-        RegionName::parse(name).unwrap()
-    }
-
-    #[test]
-    fn an_identity_is_made_once_and_loaded_afterwards() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("geo");
-        let generated = Identity::load_or_create(&path, &region("eu")).unwrap();
-        let loaded = Identity::load_or_create(&path, &region("eu")).unwrap();
-        assert_eq!(generated.fingerprint(), loaded.fingerprint());
-        assert_eq!(generated.fingerprint().len(), 64);
-        assert!(matches!(Trust::parse(generated.ca_pem()), Ok(Trust::Pem(_))));
-        for name in [CA_KEY, KEY] {
-            let mode = fs::metadata(path.join(name)).unwrap().permissions().mode();
-            assert_eq!(mode & 0o777, 0o600, "{name}");
-        }
-    }
-
-    #[test]
-    fn a_region_name_of_any_allowed_characters_and_length_gets_an_identity() {
-        let dir = tempfile::tempdir().unwrap();
-        for (index, name) in ["a_b:c=d.E", &"x".repeat(256)].into_iter().enumerate() {
-            Identity::load_or_create(&dir.path().join(index.to_string()), &region(name)).unwrap();
-        }
-    }
-
-    #[test]
-    fn the_identity_of_another_region_is_refused() {
-        let dir = tempfile::tempdir().unwrap();
-        Identity::load_or_create(&dir.path().join("geo"), &region("eu")).unwrap();
-        let error = Identity::load_or_create(&dir.path().join("geo"), &region("us")).unwrap_err();
-        assert!(error.to_string().contains("is not a certificate of region us"), "{error}");
-    }
-
-    #[test]
-    fn all_clones_present_a_renewed_certificate() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("geo");
-        let eu = region("eu");
-        let identity = Identity::load_or_create(&path, &eu).unwrap();
-        let held = identity.clone();
-        let first = identity.certificate();
-        Identity::renew(&path, &eu).unwrap();
-        assert_eq!(held.certificate(), first);
-        identity.reload(&path, &eu).unwrap();
-        assert_ne!(held.certificate(), first, "Identity I1");
-        assert_eq!(Identity::load_or_create(&path, &eu).unwrap().fingerprint(), identity.fingerprint());
-    }
-
-    #[test]
-    fn a_renewed_key_stays_readable_for_its_group() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("geo");
-        Identity::load_or_create(&path, &region("eu")).unwrap();
-        fs::set_permissions(path.join(KEY), fs::Permissions::from_mode(0o640)).unwrap();
-        Identity::renew(&path, &region("eu")).unwrap();
-        assert_eq!(fs::metadata(path.join(KEY)).unwrap().mode() & 0o777, 0o640);
-    }
-
-    #[test]
-    fn files_that_cannot_be_used_change_nothing() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("geo");
-        let other = dir.path().join("other");
-        let identity = Identity::load_or_create(&path, &region("eu")).unwrap();
-        Identity::load_or_create(&other, &region("eu")).unwrap();
-        let shown = identity.certificate();
-        fs::copy(other.join(KEY), path.join(KEY)).unwrap();
-        let error = identity.reload(&path, &region("eu")).unwrap_err();
-        assert!(error.to_string().contains("key.pem does not fit cert.pem"), "{error}");
-        assert!(identity.reload(&other, &region("eu")).is_err(), "Identity I2");
-        fs::remove_file(path.join(CA_KEY)).unwrap();
-        assert!(Identity::renew(&path, &region("eu")).is_err());
-        assert_eq!(identity.certificate(), shown);
-    }
-
-    #[test]
-    fn a_directory_with_a_part_of_an_identity_is_not_overwritten() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("geo");
-        Identity::load_or_create(&path, &region("eu")).unwrap();
-        fs::remove_file(path.join(KEY)).unwrap();
-        assert!(matches!(Identity::load_or_create(&path, &region("eu")), Err(IdentityError::File { .. })));
-        assert!(path.join(CA_KEY).exists());
-    }
-}
+mod tests;

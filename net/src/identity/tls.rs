@@ -50,7 +50,7 @@ pub fn server_config(
 /// When rustls does not support TLS 1.3.
 pub fn client_config(
     identity: &Identity,
-    server: RegionVerifier,
+    server: Verifier<impl CertificatePolicy + 'static>,
     protocol: &[u8],
 ) -> Result<rustls::ClientConfig, String> {
     let mut config = rustls::ClientConfig::builder_with_provider(provider())

@@ -12,6 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, RootCertStore};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::sync::Arc;
 
@@ -64,12 +65,19 @@ impl Trust {
 
     /// Whether both name a common certificate authority.
     pub fn shares_authority_with(&self, other: &Self) -> bool {
-        let fingerprints = |trust: &Self| match trust {
+        !self.fingerprints().is_disjoint(&other.fingerprints())
+    }
+
+    /// Whether this names every certificate authority of `other`.
+    pub fn includes(&self, other: &Self) -> bool {
+        self.fingerprints().is_superset(&other.fingerprints())
+    }
+
+    fn fingerprints(&self) -> BTreeSet<[u8; 32]> {
+        match self {
             Self::Pem(text) => certificates(text).unwrap_or_default().iter().map(fingerprint).collect(),
-            Self::Sha256(one) => vec![*one],
-        };
-        let theirs = fingerprints(other);
-        fingerprints(self).iter().any(|own| theirs.contains(own))
+            Self::Sha256(one) => BTreeSet::from([*one]),
+        }
     }
 
     /// The trusted root certificates. A fingerprint selects its CA from the chain that the peer presented.

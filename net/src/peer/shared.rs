@@ -1,6 +1,6 @@
 //! State shared by all tasks of an endpoint.
 
-use crate::identity::{Identity, RegionVerifier, Trust};
+use crate::identity::{Identity, Verifier};
 use crate::peer::config::{Hello, PeerConfig, PeerLimits};
 use crate::peer::event::{CallHandler, PeerEvent};
 use crate::peer::owner_thread::OwnerThread;
@@ -59,7 +59,7 @@ impl Shared {
             return Err(OpenError::Region { region, hello_region: hello.region });
         }
         let unusable = |rule| OpenError::Identity { rule };
-        let (client, server) = tls_configs(&identity, &region).map_err(unusable)?;
+        let (client, server) = tls_configs(&identity).map_err(unusable)?;
         Ok(Self {
             region,
             client: Arc::new(client),
@@ -158,12 +158,8 @@ impl Shared {
     }
 }
 
-fn tls_configs(
-    identity: &Identity,
-    region: &RegionName,
-) -> Result<(rustls::ClientConfig, rustls::ServerConfig), String> {
-    let trust = Trust::parse(identity.ca_pem()).map_err(|error| error.to_string())?;
-    let verifier = RegionVerifier::new(region.clone(), trust);
+fn tls_configs(identity: &Identity) -> Result<(rustls::ClientConfig, rustls::ServerConfig), String> {
+    let verifier = Verifier::of(identity.clone());
     let client = crate::identity::client_config(identity, verifier.clone(), PROTOCOL)?;
     let server = crate::identity::server_config(identity, Arc::new(verifier), PROTOCOL)?;
     Ok((client, server))

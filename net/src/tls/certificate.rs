@@ -40,6 +40,12 @@ impl Validity {
         (self.not_before_s..=self.not_after_s).contains(&unix_s)
     }
 
+    /// Whether a warning is due: in the last 30 days, or in the last twentieth of the period, which is half a year of ten years.
+    pub fn ends_soon(self, now_s: u64) -> bool {
+        let notice_s = (self.not_after_s.saturating_sub(self.not_before_s) / 20).max(30 * 24 * 3600);
+        self.not_after_s.saturating_sub(now_s) <= notice_s
+    }
+
     pub(crate) fn read(parsed: &X509Certificate<'_>) -> Self {
         let second = |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0);
         Self { not_before_s: second(parsed.validity().not_before), not_after_s: second(parsed.validity().not_after) }

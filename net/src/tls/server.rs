@@ -115,9 +115,9 @@ impl ServerTls {
         clients?.name(presented?)
     }
 
-    /// The certificate's expiry time, in Unix seconds.
-    pub fn expires_s(&self) -> u64 {
-        self.current().pair.validity.not_after_s
+    /// The certificate's validity period.
+    pub fn validity(&self) -> crate::tls::Validity {
+        self.current().pair.validity
     }
 
     /// The certificate's names if they do not cover `host`, which clients verify; `None` if they do.

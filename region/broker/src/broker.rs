@@ -20,6 +20,7 @@ use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
 use crate::registrar::Registrar;
 use crate::replication::barriers::Barriers;
+use crate::replication::cluster_records::ClusterRecords;
 use crate::replication::conversions::Conversions;
 use crate::replication::deletions::PendingDeletions;
 use crate::replication::failover::Failover;
@@ -70,6 +71,7 @@ pub struct Broker {
     sweeper: Sweeper,
     announcer: NodeAnnouncer,
     listeners: ListenerAnnouncer,
+    cluster_records: ClusterRecords,
     inventories: Inventories,
     conversions: Conversions,
     deletions: PendingDeletions,
@@ -118,6 +120,7 @@ impl Broker {
             sweeper: Sweeper::default(),
             announcer: NodeAnnouncer::default(),
             listeners: ListenerAnnouncer::default(),
+            cluster_records: ClusterRecords::default(),
             inventories: Inventories::default(),
             conversions: Conversions::default(),
             deletions: PendingDeletions::default(),

@@ -2,6 +2,7 @@
 
 pub(crate) mod accept;
 pub(crate) mod barriers;
+pub(crate) mod cluster_records;
 pub(crate) mod conversions;
 pub(crate) mod deletions;
 pub(crate) mod failover;

@@ -10,6 +10,7 @@
 //! - I2  a frame is forwarded at most [`HOPS_MAX`] times, and never back to where it came from.
 //! - I3  only a frame's source uses a return hop. Relays follow their routes, because two return hops can point at each other.
 //! - I4  a frame that is sent via a return hop creates none at its destination, so a detour ends with its cause.
+//! - I5  a region's addresses and certificate authorities are never relayed, because a relay could forge them.
 //!
 //! **Out of scope**  Route selection (`routes`).
 //!
@@ -19,7 +20,7 @@ use crate::relay_cache::{ReceivedCache, SentCache};
 use crate::routes::{ROUTE_LEN_MAX, Route, RouteTable};
 use base::RegionName;
 use std::collections::BTreeMap;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 /// Hop limit of a frame. Routes may change while it travels, so this exceeds the longest route.
 #[expect(clippy::cast_possible_truncation, reason = "a small constant")]
@@ -120,6 +121,9 @@ impl RelayRouter {
                 self.routes.handle_advertisement(&from, routes);
                 self.apply_route_changes("its route changed", out);
             }
+            // I5
+            RegionFrame::Relay { frame, .. }
+                if matches!(*frame, RegionFrame::Message { message: RegionMessage::Cluster { .. }, .. }) => {}
             RegionFrame::Relay { from: source, to, hops, group, frame } => {
                 self.handle_relayed(&from, RelayHeader { source, to, hops, group }, *frame, out);
             }

@@ -134,3 +134,17 @@ fn late_relayed_frames_in_both_directions_keep_no_detour() {
     assert_eq!(mesh.send(NORTH, EAST), Some(vec![EAST]));
     assert_eq!(mesh.send(EAST, NORTH), Some(vec![NORTH]));
 }
+
+#[test]
+fn i5_a_cluster_announcement_arrives_only_over_a_direct_connection() {
+    let mut mesh = Mesh::new();
+    let announce = |mesh: &mut Mesh| {
+        let message = wire::region::RegionMessage::Cluster { announcement: "{}".into() };
+        let frame = RegionFrame::Message { sender: base::RegionId(3), message };
+        let (next, _, frame) = mesh.0[NORTH].send(name(EAST), 0, frame).expect("a route");
+        mesh.deliver(InFlight { from: NORTH, to: index_of(&next), frame })
+    };
+    assert_eq!(announce(&mut mesh), Some(vec![EAST]));
+    mesh.notice_cut(NORTH, EAST);
+    assert_eq!(announce(&mut mesh), None);
+}

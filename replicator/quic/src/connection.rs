@@ -53,8 +53,7 @@ impl ActiveConnection {
         let outbound = Arc::new(outbound);
         // The owner can send as soon as it gets `Up`, and gets `Up` before the first frame.
         slot.set_current(Some(Current { connection: connection.clone(), outbound: Arc::clone(&outbound) }));
-        let peer = slot.peer();
-        shared.emit(slot.lane, QuicEvent::Up { region: peer.region.clone(), number: peer.number });
+        shared.emit(slot.lane, QuicEvent::Up { region: slot.region.clone(), number: slot.number });
         let mut live = Self {
             key,
             connection: connection.clone(),
@@ -120,7 +119,7 @@ impl ActiveConnection {
     }
 
     fn explain(&self, error: &quinn::ConnectionError) -> String {
-        explain(error, &self.slot.peer().region, &self.shared.config.identity.fingerprint())
+        explain(error, &self.slot.region, &self.shared.config.identity.fingerprint())
     }
 
     fn read(&mut self, stream: RecvStream, buffer: BytesMut, inbound: Arc<Semaphore>, inbound_max: u32) {
@@ -167,7 +166,7 @@ impl Reader {
                     let Ok(permit) = Arc::clone(&self.inbound).acquire_many_owned(cost).await else {
                         return "the endpoint is closing".to_owned();
                     };
-                    let region = self.slot.peer().region.clone();
+                    let region = self.slot.region.clone();
                     self.shared.emit(self.slot.lane, QuicEvent::Frame { region, frame, permit: FramePermit(permit) });
                 }
                 Ok(None) => match self.stream.read_buf(&mut self.buffer).await {

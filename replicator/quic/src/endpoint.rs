@@ -126,7 +126,8 @@ impl QuicEndpoint {
         Ok(Self { local, peers, slots, stop, task })
     }
 
-    /// Replaces the peers: new ones are dialled, missing ones are disconnected, changed ones are reconnected.
+    /// Replaces the peers: new ones are dialled, and missing ones are disconnected. A changed one is reconnected if it has lost a
+    /// CA or all of its former addresses.
     pub fn set_peers(&self, peers: Vec<Peer>) {
         self.peers.send_modify(|table| Arc::make_mut(table).set_peers(peers));
     }

@@ -54,7 +54,7 @@ enum PeerEvent {
 
 impl PeerTask {
     pub(crate) fn new(shared: Arc<Shared>, slot: Arc<PeerSlot>, candidates: mpsc::Receiver<Candidate>) -> Self {
-        let rng = Rng::new(shared.config.instance).fork(slot.peer().region.as_str());
+        let rng = Rng::new(shared.config.instance).fork(slot.region.as_str());
         let up_since = Instant::now();
         let mut ticks = interval(CHECK_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -106,7 +106,7 @@ impl PeerTask {
         let Some(active) = &mut self.active else { return };
         active.check_liveness();
         if let Some(waited) = active.is_hung() {
-            let region = self.slot.peer().region.clone();
+            let region = self.slot.region.clone();
             let reason = format!("region {region} has not responded for {} s; reconnecting", waited.as_secs());
             tracing::warn!("{reason}");
             self.disconnect(CloseCode::Broken, &reason).await;
@@ -120,7 +120,7 @@ impl PeerTask {
     async fn consider(&mut self, candidate: Candidate) {
         if let Some(active) = &self.active {
             let own = self.shared.config.number;
-            let peer = self.slot.peer().number;
+            let peer = self.slot.number;
             match if active.is_silent() { Keep::New } else { choose(own, peer, active.key, candidate.key) } {
                 Keep::Current => {
                     return close(&candidate.connection, CloseCode::Duplicate, "another connection is in use");
@@ -130,16 +130,15 @@ impl PeerTask {
         }
         self.slot.set_reason(None);
         self.up_since = Instant::now();
-        let peer = self.slot.peer();
         let address = candidate.connection.remote_address();
-        tracing::info!(region = %peer.region, lane = self.slot.lane, %address, "region connected");
+        tracing::info!(region = %self.slot.region, lane = self.slot.lane, %address, "region connected");
         self.active = Some(ActiveConnection::start(&self.shared, &self.slot, candidate));
     }
 
     async fn disconnect(&mut self, code: CloseCode, reason: &str) {
         let Some(active) = self.active.take() else { return };
         active.stop(code, reason).await;
-        let region = self.slot.peer().region.clone();
+        let region = self.slot.region.clone();
         tracing::info!(%region, lane = self.slot.lane, reason, "region disconnected");
         self.slot.set_reason(Some(reason.to_owned()));
         self.shared.emit(self.slot.lane, QuicEvent::Down { region, reason: reason.to_owned() });
@@ -147,7 +146,7 @@ impl PeerTask {
 
     fn report_unreachable(&mut self, reason: String) {
         if self.slot.set_reason(Some(reason.clone())) {
-            let region = self.slot.peer().region.clone();
+            let region = self.slot.region.clone();
             if self.slot.lane != BASE_LANE {
                 // Expected if the peer has fewer gateways.
                 return tracing::debug!(%region, lane = self.slot.lane, reason, "lane cannot be connected");
@@ -159,7 +158,7 @@ impl PeerTask {
 
     /// Starts the next attempt, unless one is running or the peer has no address.
     fn start_dial(&mut self) {
-        let peer = self.slot.peer();
+        let Some(peer) = self.shared.peers.borrow().get(&self.slot.region).cloned() else { return };
         if self.dial.is_some() || peer.urls.is_empty() {
             return;
         }
@@ -167,8 +166,7 @@ impl PeerTask {
         let pause = yields + self.next_pause();
         let attempt = self.attempts;
         self.attempts = self.attempts.wrapping_add(1);
-        self.dial =
-            Some(Box::pin(dial(Arc::clone(&self.shared), self.slot.peer().clone(), self.slot.lane, pause, attempt)));
+        self.dial = Some(Box::pin(dial(Arc::clone(&self.shared), peer, self.slot.lane, pause, attempt)));
     }
 
     /// None for the first attempt; then doubled each time up to the maximum, with ± 50 % jitter.

@@ -3,7 +3,7 @@
 use crate::outbound::Outbound;
 use crate::peers::PeerTable;
 use crate::{FrameSendError, Peer, PeerStatus, QuicConfig, QuicEvent, SendErrorKind, SendStatus};
-use base::RegionName;
+use base::{RegionId, RegionName};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
@@ -37,7 +37,8 @@ pub(crate) struct Current {
 /// The shared state of one lane to a peer. The locks guard single assignments and are never held across an await.
 #[derive(Debug)]
 pub(crate) struct PeerSlot {
-    peer: Peer,
+    pub(crate) region: RegionName,
+    pub(crate) number: RegionId,
     pub(crate) lane: Lane,
     current: Mutex<Option<Current>>,
     /// Why there is no connection.
@@ -47,9 +48,10 @@ pub(crate) struct PeerSlot {
 }
 
 impl PeerSlot {
-    pub(crate) fn new(peer: Peer, lane: Lane) -> Self {
+    pub(crate) fn new(peer: &Peer, lane: Lane) -> Self {
         Self {
-            peer,
+            region: peer.region.clone(),
+            number: peer.number,
             lane,
             current: Mutex::new(None),
             reason: Mutex::new(None),
@@ -58,8 +60,8 @@ impl PeerSlot {
         }
     }
 
-    pub(crate) fn peer(&self) -> &Peer {
-        &self.peer
+    pub(crate) fn is_connected(&self) -> bool {
+        lock(&self.current).is_some()
     }
 
     pub(crate) fn send(&self, group: u64, frame: RegionFrame) -> Result<SendStatus, FrameSendError> {
@@ -94,8 +96,8 @@ impl PeerSlot {
         let current = lock(&self.current).clone();
         let micros = |c: &Current| u64::try_from(c.connection.rtt().as_micros()).unwrap_or(u64::MAX);
         PeerStatus {
-            region: self.peer.region.clone(),
-            number: self.peer.number,
+            region: self.region.clone(),
+            number: self.number,
             lane: self.lane,
             connected: current.is_some(),
             reason: lock(&self.reason).clone(),

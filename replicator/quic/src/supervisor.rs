@@ -10,7 +10,7 @@ use crate::peer::PeerTask;
 use crate::peers::PeerTable;
 use crate::shared::{PeerSlot, Shared, Slots};
 use crate::tie_break::{ConnectionKey, DialledBy};
-use crate::{handshake, tls};
+use crate::{Peer, handshake, tls};
 use base::RegionName;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
@@ -22,6 +22,8 @@ use wire::region::Lane;
 const CANDIDATES_MAX: usize = 4;
 
 struct PeerHandle {
+    /// As in the last table that was applied.
+    peer: Peer,
     slot: Arc<PeerSlot>,
     epoch: u64,
     /// Dropping it stops the peer's task.
@@ -30,12 +32,21 @@ struct PeerHandle {
 }
 
 impl PeerHandle {
-    fn start(shared: &Arc<Shared>, slot: PeerSlot, epoch: u64) -> Self {
-        let slot = Arc::new(slot);
+    fn start(shared: &Arc<Shared>, peer: &Peer, lane: Lane, epoch: u64) -> Self {
+        let slot = Arc::new(PeerSlot::new(peer, lane));
         let (candidates, queue) = mpsc::channel(CANDIDATES_MAX);
         let mut task = JoinSet::new();
         task.spawn(PeerTask::new(Arc::clone(shared), Arc::clone(&slot), queue).run());
-        Self { slot, epoch, candidates, task }
+        Self { peer: peer.clone(), slot, epoch, candidates, task }
+    }
+
+    /// Takes the peer's new settings. Returns false if they need a new task.
+    fn update(&mut self, new: &Peer) -> bool {
+        let old = std::mem::replace(&mut self.peer, new.clone());
+        // A region that scales or adds a CA keeps its connection. A dropped CA may be the one that has authenticated it.
+        let shares_address = new.urls == old.urls || new.urls.iter().any(|url| old.urls.contains(url));
+        let keeps_connection = new.number == old.number && shares_address && new.trust.includes(&old.trust);
+        *new == old || (keeps_connection && self.slot.is_connected())
     }
 
     async fn stop(mut self) {
@@ -89,7 +100,7 @@ impl Supervisor {
     /// Ends the tasks of peers that are gone or changed, then starts those that are missing.
     async fn apply(&mut self, table: &PeerTable) {
         let leaves = |(region, lane): &(RegionName, Lane), entry: &mut PeerHandle| {
-            table.get(region) != Some(entry.slot.peer()) || table.lanes().get(lane) != Some(&entry.epoch)
+            !table.get(region).is_some_and(|peer| entry.update(peer)) || table.lanes().get(lane) != Some(&entry.epoch)
         };
         let leaving: Vec<PeerHandle> = self.handles.extract_if(.., leaves).map(|(_, entry)| entry).collect();
         for entry in leaving {
@@ -97,7 +108,7 @@ impl Supervisor {
         }
         for peer in table.iter().filter(|peer| peer.region != self.shared.config.region) {
             for (&lane, &epoch) in table.lanes() {
-                let start = || PeerHandle::start(&self.shared, PeerSlot::new(peer.clone(), lane), epoch);
+                let start = || PeerHandle::start(&self.shared, peer, lane, epoch);
                 self.handles.entry((peer.region.clone(), lane)).or_insert_with(start);
             }
         }

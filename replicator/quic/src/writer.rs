@@ -160,7 +160,7 @@ impl Writer {
             }
         }
         if let Some((link, bytes)) = slice.dequeued {
-            let region = self.slot.peer().region.clone();
+            let region = self.slot.region.clone();
             self.shared.emit(self.slot.lane, QuicEvent::Dequeued { region, link, bytes });
         }
         self.record_written(TrafficClass::Links, slice.bytes, slice.freed);
@@ -170,7 +170,7 @@ impl Writer {
     fn record_written(&self, class: TrafficClass, bytes: u64, cost: u64) {
         self.slot.count_sent(bytes);
         if self.outbound.release(class, cost) {
-            self.shared.emit(self.slot.lane, QuicEvent::Writable { region: self.slot.peer().region.clone() });
+            self.shared.emit(self.slot.lane, QuicEvent::Writable { region: self.slot.region.clone() });
         }
     }
 }

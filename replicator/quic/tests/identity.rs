@@ -1,6 +1,7 @@
 //! Authentication tests: both sides authenticate, and a rejection names the cause and the remedy.
 
 use crate::region::{Region, connected, entry, limits};
+use net::identity::CaChange;
 use quic::{Peer, Trust};
 use wire::region::RegionFrame;
 
@@ -109,4 +110,31 @@ async fn policies_and_links_of_one_connection_all_arrive() {
     };
     ra.endpoint.send(&b.name, 0, 0, policy.clone()).unwrap();
     assert_eq!(rb.until_frame().await, policy);
+}
+
+#[tokio::test]
+async fn a_connection_outlasts_a_new_address_and_a_new_ca_but_not_a_dropped_ca() {
+    let (a, mut ra, b, mut rb) = connected(limits()).await;
+    let dir = b.dir.path().join("geo");
+    let renewed_peer = |change| {
+        net::identity::renew(&dir, &b.name, change).unwrap();
+        b.identity.reload(&dir).unwrap();
+        let mut peer = b.as_peer(Some(rb.address()));
+        peer.urls.push(rb.address().into());
+        peer
+    };
+    let with_both = renewed_peer(CaChange::Replace);
+    let with_new = renewed_peer(CaChange::DropFormer);
+
+    ra.endpoint.set_peers(vec![with_both, Region::new("asia", 3).as_peer(None)]);
+    // The further peer shows that the table was applied.
+    while ra.endpoint.status().len() < 2 {
+        tokio::task::yield_now().await;
+    }
+    rb.endpoint.send(&a.name, 0, 7, entry(2, 6, 0)).unwrap();
+    assert_eq!(ra.until_frame().await, entry(2, 6, 0));
+
+    ra.endpoint.set_peers(vec![with_new]);
+    rb.until_down().await;
+    rb.until_up().await;
 }

@@ -382,6 +382,8 @@ fn is_for_every_node(message: &RegionMessage) -> bool {
         RegionMessage::Failover { .. } => false,
         // The broker forwards it to the owner of its topic.
         RegionMessage::Transaction { .. } => false,
+        // The broker stores it in the metadata, which every node sees.
+        RegionMessage::Cluster { .. } => false,
         // Only the gateway sends records.
         RegionMessage::UsersRequest { .. } | RegionMessage::AclsRequest { .. } => false,
     }

@@ -5,6 +5,7 @@ pub(crate) mod format;
 mod journals;
 mod listeners;
 mod options;
+mod own_record;
 mod records;
 mod role;
 mod shards;
@@ -152,13 +153,14 @@ impl Server {
 
         // 7. Registration. QUIC needs the region's number from the metadata, the node's record needs all its URLs, and the region's
         // record is built from the nodes' records.
-        let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity, seed) })?;
+        let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity.clone(), seed) })?;
         let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
         let me = match &mut cluster {
             Some(cluster) => pool.block_on(cluster.register(&meta, &config, &urls))?,
             None => STANDALONE,
         };
-        pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
+        let own = own_record::OwnRecord { config: config.clone(), urls: urls.clone(), identity, shared: me.shared };
+        pool.block_on(records::publish_own_cluster(&meta, &own, Some(&mut storage.watch.items)))?;
 
         // 8. The state machines. A wrong clock would expire messages early, so the clocks are compared before any topic can load.
         // Each shard gets the snapshot of the metadata as its first input.
@@ -190,6 +192,7 @@ impl Server {
         });
         let changes = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), regions, watchers);
         task::spawn(pool.handle(), "meta-watch", changes);
+        task::spawn(pool.handle(), "own-record", own.keep_current(meta.clone()));
         task::spawn(pool.handle(), "data-format", format::watch_for_copies(meta.clone(), config.data.clone()));
         let creates_public_default = config.create_defaults && config.create_public_default;
         let protected = emptied::keep_list(meta.clone(), identity_dir(&config), creates_public_default);

@@ -1,4 +1,4 @@
-//! Certificate lifecycle: loading or generation at startup, reload on file changes, and expiry warnings.
+//! Certificate lifecycle: loading or generation at startup, reload on file changes, renewal, and expiry warnings.
 //!
 //! There are two sets of files: those of the TLS ports, and the region identity presented to other nodes and regions. If new
 //! files are invalid, the previous certificate stays in use.
@@ -55,7 +55,6 @@ struct GeneratedCertificate {
 #[derive(Debug)]
 struct RegionCertificate {
     identity: Identity,
-    name: RegionName,
     dir: PathBuf,
     files: FileWatcher,
     expiry: ExpiryWarning,
@@ -93,12 +92,13 @@ impl Certificates {
     /// Also watches the region identity, which was just loaded from `dir`.
     pub(crate) fn add_region(&mut self, identity: Identity, name: RegionName, dir: PathBuf) {
         let remedy = format!(
-            "`meridian identity renew --region {name} --out {}` makes a new one, which the region's other nodes need too",
+            "put the CA's key into {} as a readable ca-key.pem, so that the node renews it. Or run `meridian identity renew --region \
+             {name} --out DIR` where that key is, and copy the files to every node",
             dir.display()
         );
         let expiry = ExpiryWarning::new("region", "the region certificate", remedy);
         let files = FileWatcher::new(Identity::files(&dir).into());
-        self.region = Some(RegionCertificate { identity, name, dir, files, expiry });
+        self.region = Some(RegionCertificate { identity, dir, files, expiry });
     }
 
     /// Polls all certificates while the server runs, and reports their expiry times to `metrics`.
@@ -126,21 +126,23 @@ impl Certificates {
         }
         if let Some(ports) = &mut self.ports {
             ports.poll();
-            ports.expiry.report(ports.tls.expires_s(), now_s, metrics);
+            ports.expiry.report(ports.tls.validity(), now_s, metrics);
         }
         if let Some(region) = &mut self.region {
-            region.poll();
-            let ends_s = Validity::of(&region.identity.certificate()).map(|validity| validity.not_after_s);
-            ends_s.into_iter().for_each(|ends_s| region.expiry.report(ends_s, now_s, metrics));
+            region.poll(now_s);
+            region.expiry.report(region.identity.validity(), now_s, metrics);
         }
     }
 }
 
 impl ExpiryWarning {
-    fn report(&mut self, ends_s: u64, now_s: u64, metrics: &ServerMetrics) {
+    fn report(&mut self, validity: Validity, now_s: u64, metrics: &ServerMetrics) {
+        let labels = [("certificate", self.certificate)];
+        let help = "Start of the certificate's validity, in Unix time.";
+        metrics.gauge("meridian_certificate_start_seconds", help, &labels, validity.not_before_s as f64);
         let help = "Expiry time of the certificate, in Unix time.";
-        metrics.gauge("meridian_certificate_end_seconds", help, &[("certificate", self.certificate)], ends_s as f64);
-        if let Some(warning) = self.due(ends_s, now_s) {
+        metrics.gauge("meridian_certificate_end_seconds", help, &labels, validity.not_after_s as f64);
+        if let Some(warning) = self.due(validity, now_s) {
             tracing::warn!("{warning}");
         }
     }
@@ -199,8 +201,8 @@ impl ListenerCertificate {
 }
 
 impl RegionCertificate {
-    fn poll(&mut self) {
-        match self.files.poll(|| self.identity.reload(&self.dir, &self.name)) {
+    fn poll(&mut self, now_s: u64) {
+        match self.files.poll(|| self.identity.reload(&self.dir)) {
             ReloadOutcome::Unchanged => (),
             ReloadOutcome::Changed(()) => {
                 tracing::info!("other nodes and regions are shown the region's new certificate")
@@ -208,6 +210,15 @@ impl RegionCertificate {
             ReloadOutcome::Failed(error) => {
                 tracing::error!("the region's certificate read before stays in use: {error}")
             }
+        }
+        match self.identity.renew_if_due(now_s) {
+            Ok(false) => (),
+            Ok(true) => {
+                let date = net::tls::date(self.identity.validity().not_after_s);
+                tracing::info!("this node has renewed the region's certificate, which is now valid until {date}");
+            }
+            // The expiry warning reports this in time.
+            Err(error) => tracing::debug!("the region's certificate cannot be renewed: {error}"),
         }
     }
 }
@@ -255,18 +266,20 @@ mod tests {
         let metrics = ServerMetrics::new(&region);
         certificates.poll(0, &metrics);
         let text = metrics.text();
-        let ends_s = certificates.ports().unwrap().expires_s();
-        for (name, ends_s) in
-            [("client-port", ends_s), ("region", Validity::of(&identity.certificate()).unwrap().not_after_s)]
-        {
+        let ends_s = certificates.ports().unwrap().validity().not_after_s;
+        for (name, ends_s) in [("client-port", ends_s), ("region", identity.validity().not_after_s)] {
             let line =
                 format!("meridian_certificate_end_seconds{{cluster=\"east\",certificate=\"{name}\"}} {ends_s}\n");
             assert!(text.contains(&line), "{text}");
         }
-        let before = identity.certificate();
-        Identity::renew(&directory, &region).unwrap();
+        let before = identity.fingerprint();
+        net::identity::renew(&directory, &region, net::identity::CaChange::Replace).unwrap();
         certificates.poll(0, &metrics);
-        assert_ne!(identity.certificate(), before);
+        assert_ne!(identity.fingerprint(), before);
+
+        let ends_s = identity.validity().not_after_s;
+        certificates.poll(ends_s - 1, &metrics);
+        assert!(identity.validity().not_after_s > ends_s);
     }
 
     #[test]

@@ -79,11 +79,3 @@ pub use metrics::saturation::saturation_remedy;
 pub fn create_identity(dir: &std::path::Path, region: &base::RegionName) -> Result<(), String> {
     quic::Identity::load_or_create(dir, region).map(|_| ()).map_err(|error| error.to_string())
 }
-
-/// Issues a new certificate under the region's own CA. Running nodes load it within seconds.
-///
-/// # Errors
-/// When files cannot be read or written, or the CA key is missing.
-pub fn renew_identity(dir: &std::path::Path, region: &base::RegionName) -> Result<(), String> {
-    quic::Identity::renew(dir, region).map_err(|error| error.to_string())
-}

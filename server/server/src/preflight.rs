@@ -29,8 +29,8 @@ pub struct Port {
 pub struct Certificate {
     /// Its label in the metrics.
     pub name: &'static str,
-    /// Its expiry time in Unix seconds, or why it cannot be used.
-    pub expires_s: Result<u64, String>,
+    /// Its validity period, or why it cannot be used.
+    pub validity: Result<Validity, String>,
     pub warnings: Vec<String>,
 }
 
@@ -122,17 +122,12 @@ pub fn certificates(config: &ServerConfig) -> Vec<Certificate> {
                 "clients are sent to {host}, which is not among its names ({names}): set --advertised to one of them"
             ));
         }
-        found.push(Certificate { name: "client-port", expires_s: loaded.map(|tls| tls.expires_s()), warnings });
+        found.push(Certificate { name: "client-port", validity: loaded.map(|tls| tls.validity()), warnings });
     }
     // Without a key, loading would create an identity on a standalone node.
     if config.node.is_multi_node() || identity_dir(config).join("key.pem").exists() {
-        let expires_s = load_identity(config).map_err(|error| error.to_string()).and_then(|identity| {
-            let validity = Validity::of(&identity.certificate());
-            validity
-                .map(|validity| validity.not_after_s)
-                .ok_or_else(|| "its time of validity cannot be read".to_owned())
-        });
-        found.push(Certificate { name: "region", expires_s, warnings: Vec::new() });
+        let validity = load_identity(config).map(|identity| identity.validity()).map_err(|error| error.to_string());
+        found.push(Certificate { name: "region", validity, warnings: Vec::new() });
     }
     found
 }

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use wire::commands::BrokerUrls;
 
 /// Addresses that are known once the listeners are open.
+#[derive(Clone)]
 pub(crate) struct Urls {
     /// In URL form (IPv6 in brackets).
     host: String,

@@ -12,6 +12,7 @@ use bytes::Bytes;
 
 /// Reserved keys; they are never reused.
 mod key {
+    pub(super) const CLUSTER: &str = "cluster";
     pub(super) const FAILOVER: &str = "failover";
     pub(super) const INVENTORY: &str = "inventory";
     pub(super) const LISTENERS: &str = "listeners";
@@ -29,6 +30,8 @@ mod key {
 /// A message for a component of another region's broker, which also defines the content of each `Bytes` field. Any may be lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegionMessage {
+    /// The sender's addresses and certificate authorities. It is valid only on a direct connection.
+    Cluster { announcement: Bytes },
     /// A lease renewal, a vote or another message of an automatic failover.
     Failover { message: Bytes },
     /// Digests of the metadata of namespaces that have a primary region.
@@ -65,6 +68,7 @@ impl RegionMessage {
     pub fn to_record(&self) -> RawRecord {
         let record = |key: &str, value: Bytes| RawRecord { key: key.to_owned(), version: 0, value: Some(value) };
         match self {
+            Self::Cluster { announcement } => record(key::CLUSTER, announcement.clone()),
             Self::Failover { message } => record(key::FAILOVER, message.clone()),
             Self::Inventory { announcement } => record(key::INVENTORY, announcement.clone()),
             Self::Listeners { announcement } => record(key::LISTENERS, announcement.clone()),
@@ -87,6 +91,7 @@ impl RegionMessage {
     fn from_record(record: &RawRecord) -> Option<Self> {
         let value = record.value.clone().unwrap_or_default();
         match record.key.as_str() {
+            key::CLUSTER => Some(Self::Cluster { announcement: value }),
             key::FAILOVER => Some(Self::Failover { message: value }),
             key::INVENTORY => Some(Self::Inventory { announcement: value }),
             key::LISTENERS => Some(Self::Listeners { announcement: value }),

@@ -63,11 +63,9 @@ def joins_and_repeats(east: Region, west: Region) -> None:
     assert json.loads(must_connect(west, east, "-o", "json")) == {"regions": ["west", "east"], "changes": []}
 
 
-def follows_a_new_address(east: Region, west: Region) -> None:
-    former = west.ports["quic"]
-    west.stop()
-    [west.ports["quic"]] = free_ports(1)
-    west.start()
+def replaces_a_wrong_address(east: Region, west: Region) -> None:
+    [former] = free_ports(1)
+    east.http("POST", f"{CLUSTERS}/west", records(east)["west"] | {"replicatorUrl": f"quic://127.0.0.1:{former}"})
     change = (
         f"replicatorUrl of region west in region east from quic://127.0.0.1:{former} to quic://127.0.0.1:{west.ports['quic']}"
     )
@@ -167,7 +165,7 @@ def main(folder: Path) -> None:
         witness = Witness(folder)
         stack.callback(witness.kill)
         joins_and_repeats(east.node, west.node)
-        follows_a_new_address(east.node, west.node)
+        replaces_a_wrong_address(east.node, west.node)
         east.must("geo", "add-witness", "--url", witness.url)
         refuses_conflicts(folder, east.node, witness)
         reconnects_an_emptied_region(east, west)

@@ -334,6 +334,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("geo/remove_region.py", 50),
     // `geo connect` joins regions through forwarded ports, refuses conflicts, and reconnects a region on empty disks.
     waiting("geo/connect.py", 65),
+    // Other regions and a witness learn the addresses of a region that scales or moves, and keep those of an operator.
+    waiting("geo/new_addresses.py", 30),
+    // Region certificates expire and the CAs are replaced under traffic, with new connections at every step.
+    waiting("geo/renewed_certificates.py", 150),
     // A region on empty disks gives no receipt for a protected namespace until it is rebuilt or started fresh.
     waiting("geo/emptied_region.py", 45),
     // A region of exact copies rejoins under its name on empty and on old disks, votes, and is elected again.

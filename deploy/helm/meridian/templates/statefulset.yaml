@@ -146,8 +146,6 @@ spec:
           secret:
             secretName: {{ include "meridian.identity" . }}
             defaultMode: 288 # 0440
-            # The authority's key is for renewing: no node needs it.
-            items: [{key: ca.pem, path: ca.pem}, {key: cert.pem, path: cert.pem}, {key: key.pem, path: key.pem}]
         {{- end }}
         {{- if include "meridian.tls" . }}
         - name: tls

@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// The expiry date of the current certificate.
 fn expiry_date(tls: &ServerTls) -> String {
-    crate::tls::date(tls.expires_s())
+    crate::tls::date(tls.validity().not_after_s)
 }
 
 fn replace(dir: &TestDir, (certificate, key): (String, String)) {

@@ -24,7 +24,8 @@ pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
     let data = context.directory().cluster(&name).ok_or_else(|| missing(&name))?;
-    Ok(Step::Reply(json(&without_nulls(serde_json::json!(data)))))
+    let shown = ClusterData { announced: None, ..data.clone() };
+    Ok(Step::Reply(json(&without_nulls(serde_json::json!(shown)))))
 }
 
 pub(crate) fn missing(name: &RegionName) -> ApiError {
@@ -33,7 +34,7 @@ pub(crate) fn missing(name: &RegionName) -> ApiError {
 
 pub(crate) fn create(_context: &Context<'_>, call: Call) -> Next {
     let name = call.cluster()?;
-    let data: ClusterData = call.optional("ClusterData")?.unwrap_or_default();
+    let data = ClusterData { announced: None, ..call.optional("ClusterData")?.unwrap_or_default() };
     let key = keys::cluster_key(&name);
     edit_record(key.clone(), move |context, found| {
         if found.is_some() {
@@ -87,6 +88,7 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
         return Err(ApiError::new(409, format!("{name} is a region: start the witness with another --name")));
     }
     new.witness = old.witness;
+    new.announced = old.announced;
     match (new.number, old.number) {
         (Some(new), Some(old)) if new != old => Err(ApiError::new(
             409,

@@ -219,12 +219,13 @@ fn documented_alert_metrics_exist() {
         include_str!("../../../../protocols/amqp/src/queues/admin.rs")
     );
     /// Exported by the server's I/O layer, or relayed by it. `chaos/live/python/monitoring.py` scrapes them.
-    const OF_THE_SERVER: [&str; 9] = [
+    const OF_THE_SERVER: [&str; 10] = [
         "meridian_table_up",
         "meridian_table_maintenance_up",
         "meridian_slow_steps_total",
         "meridian_metadata_size_bytes",
         "meridian_metadata_limit_bytes",
+        "meridian_certificate_start_seconds",
         "meridian_certificate_end_seconds",
         "meridian_audit_dropped_total",
         "meridian_volume_free_bytes",

@@ -74,6 +74,7 @@ impl Broker {
                 // First, because nothing is sent to a region that does not count as connected.
                 self.core.record_region_up(&region, now);
                 self.announcer.handle_region_up(now.mono, &self.core);
+                self.cluster_records.announce_soon(now.mono);
                 self.failover.tick_soon(now.mono, &self.core);
                 self.inventories.handle_region_up(now.mono);
                 self.core.inventories.handle_region_up(&region);
@@ -133,6 +134,9 @@ impl Broker {
 
     fn handle_region_message(&mut self, now: Now, from: RegionName, message: RegionMessage) {
         match message {
+            RegionMessage::Cluster { announcement } => {
+                self.cluster_records.receive(&from, &announcement, &self.core, &mut self.out);
+            }
             RegionMessage::Failover { message } => {
                 self.with_failover(now, |failover, env| failover.receive_from_region(from, &message, env));
             }

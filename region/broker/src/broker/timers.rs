@@ -36,6 +36,7 @@ timer_table! {
         PrimaryConfirmation,
         NodeAnnouncements,
         ListenerAnnouncements,
+        ClusterAnnouncements,
         Inventories,
         Conversions,
         SwitchoverRollback,
@@ -91,6 +92,7 @@ impl Broker {
             Timer::PrimaryConfirmation => self.primaries.confirmation_deadline(),
             Timer::NodeAnnouncements => self.announcer.next_deadline(),
             Timer::ListenerAnnouncements => self.listeners.next_deadline(&self.core),
+            Timer::ClusterAnnouncements => self.cluster_records.next_deadline(&self.core),
             Timer::Inventories => self.inventories.next_deadline(),
             Timer::Conversions => self.conversions.next_deadline(),
             Timer::SwitchoverRollback => self.primaries.rollback_deadline(),
@@ -151,6 +153,7 @@ impl Broker {
                 self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
             }
             Timer::ListenerAnnouncements => self.listeners.on_deadline(now.mono, &mut self.core, &mut self.out),
+            Timer::ClusterAnnouncements => self.cluster_records.on_deadline(now.mono, &self.core, &mut self.out),
             Timer::Inventories => self.inventories.on_deadline(now, &mut self.core, &mut self.out),
             Timer::Conversions => self.conversions.on_deadline(now, &self.core, &mut self.out),
             Timer::SwitchoverRollback => self.primaries.roll_back_overdue(now, &self.core, &mut self.out),

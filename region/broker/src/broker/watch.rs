@@ -66,6 +66,9 @@ impl Broker {
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
             revoked.record(&event.key, &permissions, &self.core, &self.sessions);
             self.core.record_version(&event.key, (!gone).then_some(event.revision));
+            if let DirectoryChange::Cluster(region) = &change {
+                self.cluster_records.handle_change(now.mono, region, (!gone).then_some(event.revision));
+            }
             self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);

@@ -6,6 +6,7 @@ mod admin;
 mod auto_failover;
 mod backfill;
 mod backlog;
+mod cluster_records;
 mod compacted_reads;
 mod compaction;
 mod copies;

@@ -67,7 +67,7 @@ fn open(name: &str, number: u8, dir: &std::path::Path, congestion: Congestion) -
     let name = RegionName::parse(name)?;
     let number = RegionId(number);
     let identity = Identity::load_or_create(&dir.join(name.as_str()), &name)?;
-    let ca = identity.ca_pem().to_owned();
+    let ca = identity.ca_pem();
     let config = QuicConfig {
         bind: "127.0.0.1:0".parse()?,
         region: name.clone(),

@@ -88,7 +88,7 @@ impl Region {
             region: self.name.clone(),
             number: self.number,
             urls: address.map(PeerAddress::from).into_iter().collect(),
-            trust: Trust::parse(self.identity.ca_pem()).unwrap(),
+            trust: Trust::parse(&self.identity.ca_pem()).unwrap(),
         }
     }
 }

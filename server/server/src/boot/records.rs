@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  existing records are only read: startup must not need space in the metadata log when the disk is full.
 
+use super::own_record::OwnRecord;
 use crate::boot_error::BootError;
 use crate::cluster::handler::{list, list_nodes};
 use crate::config::{ConfigError, ServerConfig};
@@ -91,11 +92,8 @@ pub(super) async fn region_number(
         return Ok(number);
     }
     let number = config.region_number.unwrap_or_else(|| number_from_name(&config.region));
-    let data = ClusterData {
-        number: Some(number),
-        replicator_trust: Some(identity.ca_pem().to_owned()),
-        ..ClusterData::default()
-    };
+    let data =
+        ClusterData { number: Some(number), replicator_trust: Some(identity.ca_pem()), ..ClusterData::default() };
     // The region is new. This comes first, so that every node that finds the cluster record also finds this one.
     put_if_absent(meta, keys::PRIVATE_METRICS.to_owned(), &true).await?;
     mark_emptied(meta, config).await?; // `emptied` I1
@@ -186,22 +184,27 @@ pub(super) async fn create_defaults(meta: &MetaHandle, config: &ServerConfig) ->
 
 /// Stores the region's current URLs: those of this process, or of every node that has ever started, except brokers.
 ///
-/// `snapshot` was read before this write and is updated too, so that the first request already sees the addresses.
+/// At startup, `snapshot` was read before this write and is updated too, so that the first request already sees the addresses.
 pub(super) async fn publish_own_cluster(
     meta: &MetaHandle,
-    config: &ServerConfig,
-    urls: &Urls,
-    shared: bool,
-    snapshot: &mut [(String, Versioned)],
+    own: &OwnRecord,
+    snapshot: Option<&mut [(String, Versioned)]>,
 ) -> Result<(), BootError> {
+    let OwnRecord { config, urls, shared, .. } = own;
     let key = keys::cluster_key(&config.region);
     for _ in 0..PUBLISH_TRIES {
         let Some((mut data, version)) = get::<ClusterData>(meta, &key).await? else { return Ok(()) };
         let before = data.clone();
-        let nodes = if shared { Some(all_nodes(meta).await?) } else { None };
+        let nodes = if *shared { Some(all_nodes(meta).await?) } else { None };
         set_urls(&mut data, config, urls, nodes.as_ref());
-        if data == before {
+        if data == before && snapshot.is_some() {
             return Ok(()); // I1
+        }
+        let announcement = own.announcement(nodes.as_ref());
+        data.replicator_trust = Some(announcement.replicator_trust.clone());
+        data.announced = Some(Box::new(announcement));
+        if data == before {
+            return Ok(());
         }
         let value = serde_json::to_vec(&data).map_err(|error| BootError::Storage(error.to_string()))?;
         let value = bytes::Bytes::from(value);
@@ -209,7 +212,7 @@ pub(super) async fn publish_own_cluster(
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
         match request_with_retry(meta, request).await {
             MetaResponse::Committed { .. } => {
-                if let Some((_, stale)) = snapshot.iter_mut().find(|(found, _)| *found == key) {
+                if let Some((_, stale)) = snapshot.into_iter().flatten().find(|(found, _)| *found == key) {
                     stale.value = value;
                 }
                 return Ok(());
@@ -228,7 +231,12 @@ pub(super) async fn publish_own_cluster(
 }
 
 /// `nodes` is `None` on a standalone node, whose own `urls` are the region's.
-fn set_urls(data: &mut ClusterData, config: &ServerConfig, urls: &Urls, nodes: Option<&BTreeMap<NodeId, NodeRecord>>) {
+pub(super) fn set_urls(
+    data: &mut ClusterData,
+    config: &ServerConfig,
+    urls: &Urls,
+    nodes: Option<&BTreeMap<NodeId, NodeRecord>>,
+) {
     let storage_nodes = || nodes.into_iter().flat_map(BTreeMap::values).filter(|node| node.role.stores());
     data.replicator_url = match nodes {
         Some(_) => join_urls(storage_nodes().map(|node| node.quic_url.clone())),
@@ -272,7 +280,9 @@ async fn all_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, NodeRecord>, Bo
 
 /// `scheme://a:1` and `scheme://b:2` as `scheme://a:1,b:2`, which clients and other regions read as several addresses.
 fn join_urls(urls: impl Iterator<Item = String>) -> Option<String> {
-    urls.filter(|url| !url.is_empty()).reduce(|joined, url| {
+    // A replacement has the address of its predecessor.
+    let mut seen = BTreeSet::new();
+    urls.filter(|url| !url.is_empty() && seen.insert(url.clone())).reduce(|joined, url| {
         let address = url.split_once("://").map_or(url.as_str(), |(_, address)| address);
         format!("{joined},{address}")
     })
@@ -322,7 +332,7 @@ mod tests {
 
     #[test]
     fn several_urls_become_one_with_several_addresses() {
-        let urls = ["pulsar://a:1", "", "pulsar://b:2"].map(str::to_owned);
+        let urls = ["pulsar://a:1", "", "pulsar://b:2", "pulsar://a:1"].map(str::to_owned);
         assert_eq!(join_urls(urls.into_iter()).as_deref(), Some("pulsar://a:1,b:2"));
         assert_eq!(join_urls([String::new()].into_iter()), None);
     }
