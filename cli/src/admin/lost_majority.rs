@@ -63,8 +63,10 @@ fn describe_topic(loss: &Value) -> String {
     if loss["mayLoseLatest"] == true {
         parts.push("may lose its latest messages".to_owned());
     }
-    if loss["mayLoseState"] == true {
-        parts.push("may lose acknowledgements or its compacted log".to_owned());
+    if loss["losesState"] == true {
+        parts.push("loses subscriptions, acknowledgements or its compacted log".to_owned());
+    } else if loss["mayLoseLatestState"] == true {
+        parts.push("may lose its latest acknowledgements".to_owned());
     }
     format!("{} {}", scalar(&loss["topic"]), parts.join(", and "))
 }
@@ -90,12 +92,12 @@ mod tests {
             "affectedTopics": 2,
             "topics": [
                 { "topic": "single", "lostEntries": 7, "mayLoseLatest": true },
-                { "topic": "read", "lostEntries": 0, "mayLoseState": true },
+                { "topic": "read", "lostEntries": 0, "mayLoseLatestState": true },
             ],
         });
         let lines = describe(&report);
         assert_eq!(lines[1], "node 2 at b:6655 does not respond, and is given up");
         assert_eq!(lines[3], "single loses 7 messages or batches, and may lose its latest messages");
-        assert_eq!(lines[4..], ["read may lose acknowledgements or its compacted log"]);
+        assert_eq!(lines[4..], ["read may lose its latest acknowledgements"]);
     }
 }

@@ -67,7 +67,7 @@ pub struct LedgerMetadata {
     /// by the recovery of the region.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_loss: bool,
-    /// Until it is closed: the bookies that a recovery does without, because they were lost with the region's majority (ADR 0068).
+    /// With `accepts_loss`: its bookies that were lost with the region's majority, and for which nothing waits (ADR 0068).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub given_up: Vec<NodeId>,
 }
@@ -353,14 +353,13 @@ impl LedgerMetadata {
     /// A copy with `unchecked` cleared, after all bookies have reported their missing entries. A later loss needs a new acceptance.
     #[must_use]
     pub fn checked(&self) -> Self {
-        Self { unchecked: false, accepts_loss: false, ..self.clone() }
+        Self { unchecked: false, accepts_loss: false, given_up: Vec::new(), ..self.clone() }
     }
 
     /// A closed copy. Empty fragments are dropped, except for the first.
     #[must_use]
     pub fn closed_at(&self, last_entry: EntryId, length: u64) -> Self {
-        let state = LedgerState::Closed { last_entry, length };
-        let mut closed = Self { state, given_up: Vec::new(), ..self.clone() };
+        let mut closed = Self { state: LedgerState::Closed { last_entry, length }, ..self.clone() };
         closed.fragments.retain(|fragment| fragment.first_entry <= last_entry || fragment.first_entry == EntryId(0));
         closed
     }

@@ -255,7 +255,7 @@ impl LedgerRecovery {
                 // Seeded bug (B2): the fence is considered complete one node early.
                 let mut coverage = if base::seeded::is_active("Ledger(FenceCoverageShort)") {
                     FenceCoverage::with_required(replication.fence_coverage() - 1)
-                } else if !self.metadata.given_up.is_empty() {
+                } else if !self.metadata.given_up_slots().is_empty() {
                     FenceCoverage::with_required(replication.ensemble()) // I6
                 } else {
                     FenceCoverage::new(replication)

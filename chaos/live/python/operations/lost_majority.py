@@ -23,7 +23,7 @@ def recover(node, *flags, token=None):
 
 
 def publish(cluster, label):
-    """Returns once every running node has the messages, so that a recovery must keep them."""
+    """Closing the client takes longer than the third replicas do, so a recovery must keep these messages."""
     client = cluster.client()
     for topic in TOPICS:
         producer = client.create_producer(topic)
@@ -164,7 +164,8 @@ def a_survivor_that_restarts_without_a_majority_still_recovers_and_checks_creden
     wait_for_waiting_node(survivor)
 
     assert survivor.ask("GET", "/admin/v2/cluster/recovery")[0] == 401
-    assert survivor.ask("GET", "/admin/v2/cluster/recovery", token=tokens["guest"])[0] == 403
+    status, refusal = survivor.ask("GET", "/admin/v2/cluster/recovery", token=tokens["guest"])
+    assert status == 401 and "super user" in refusal["reason"], (status, refusal)
     code, _, error = recover(survivor, "--accept-loss", token=tokens["admin"])
     assert code == 0, error
     for node in three.nodes:
@@ -176,13 +177,14 @@ def a_survivor_that_restarts_without_a_majority_still_recovers_and_checks_creden
     publish(three, "third")
     check_everything_is_kept(three)
     three.stop()
+    running_nodes.clear()
 
 
 def two_of_five_recover_from_the_newer_log_while_the_others_are_only_frozen():
     five = Cluster(three.folder, "west", count=5, number=2, extra="watchdog_ms = 0")
-    all_nodes.extend(five.nodes)
     prepare(five)
     stale, current, *lost = five.nodes
+    running_nodes.extend([stale, current])
     stale.kill()
     five.http("PUT", "/admin/v2/namespaces/public/created-late")
     current.http("GET", "/admin/v2/namespaces/public/created-late")
@@ -200,6 +202,7 @@ def two_of_five_recover_from_the_newer_log_while_the_others_are_only_frozen():
     for node in lost:
         node.thaw()
     assert [node.process.wait(60) for node in lost] == [CONFIG] * 3
+    del five.nodes[2:]
     published.clear()
     publish(five, "alone")
     check_everything_is_kept(five)
@@ -207,7 +210,7 @@ def two_of_five_recover_from_the_newer_log_while_the_others_are_only_frozen():
 
 if __name__ == "__main__":
     three = Cluster(os.path.abspath(sys.argv[1]))
-    all_nodes = list(three.nodes)
+    running_nodes = list(three.nodes)
     prepare(three)
     published = []
     single_topics = [f"persistent://{SINGLE_REPLICA}/topic-{index}" for index in range(40)]
@@ -221,4 +224,4 @@ if __name__ == "__main__":
         a_survivor_that_restarts_without_a_majority_still_recovers_and_checks_credentials,
         two_of_five_recover_from_the_newer_log_while_the_others_are_only_frozen,
     ]
-    run_checks(checks, all_nodes)
+    run_checks(checks, running_nodes)

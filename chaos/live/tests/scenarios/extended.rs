@@ -198,6 +198,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("operations/scale_down.py", 70),
     // `cluster recover` after the loss of a majority, and the former members' attempts to return.
     timed("operations/lost_majority.py", 100),
+    // The same in the primary and the standby of a protected namespace, with every kind of state.
+    timed("operations/recovered_regions.py", 100),
     // A node without a majority, the store or a key is not ready, and gives its topics away.
     timed("operations/readiness.py", 70),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.

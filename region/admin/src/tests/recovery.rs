@@ -36,8 +36,8 @@ fn i2_only_ledgers_that_may_lack_confirmed_entries_are_marked() {
         // The survivor has confirmed every entry.
         (open_ledger([1, 2, 0]), false, vec![]),
         (closed([1, 2, 3]), false, vec![]),
-        (LedgerMetadata { unchecked: true, ..closed([1, 2, 3]) }, true, vec![]),
-        (closed([0, 2, 3]), true, vec![]),
+        (LedgerMetadata { unchecked: true, ..closed([1, 2, 3]) }, true, vec![2, 3]),
+        (closed([0, 2, 3]), true, vec![2, 3]),
     ];
     for (before, accepts_loss, given_up) in cases {
         let mut fixture = Fixture::of_nodes(3);
@@ -74,6 +74,6 @@ fn only_a_super_user_recovers_and_must_name_the_survivors() {
     fixture.ok(Post, &format!("{RECOVERY_PATH}?survivors=1,4"), "");
 
     fixture.set_role(Some("stranger"));
-    assert_eq!(fixture.rejected(Get, RECOVERY_PATH, "").0, 403);
-    assert_eq!(fixture.rejected(Post, &format!("{RECOVERY_PATH}?survivors=1"), "").0, 403);
+    assert_eq!(fixture.rejected(Get, RECOVERY_PATH, "").0, 401);
+    assert_eq!(fixture.rejected(Post, &format!("{RECOVERY_PATH}?survivors=1"), "").0, 401);
 }

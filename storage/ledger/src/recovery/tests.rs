@@ -468,7 +468,7 @@ fn i6_a_ledger_whose_other_bookies_are_given_up_keeps_all_that_the_survivor_has(
     assert_eq!(setup.seen(), [closed(1, 20)]);
     setup.respond_store(MetadataOutcome::Committed { version: 3 });
     let metadata = setup.recovery.metadata();
-    assert!(metadata.is_end_lost && metadata.given_up.is_empty(), "{metadata:?}");
+    assert!(metadata.is_end_lost, "{metadata:?}");
 }
 
 #[test]

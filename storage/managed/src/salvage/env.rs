@@ -51,7 +51,8 @@ pub(super) struct Env<'a> {
 pub(super) struct Nodes {
     /// The region's bookies; `None` if it has no membership.
     pub(super) members: Option<BTreeSet<NodeId>>,
-    /// Not members, and silent. The silence covers a member that this node's view does not have yet.
+    /// Given up by a recovery of the region, or else not members and silent. The silence covers a member that this node's view does
+    /// not have yet.
     pub(super) removed: BTreeSet<NodeId>,
 }
 

@@ -75,24 +75,17 @@ fn assess(
     survivors: &BTreeSet<NodeId>,
 ) -> Option<(LedgerLoss, LedgerMetadata)> {
     let missing = UnderReplication::find([(ledger, &metadata)], survivors);
-    let is_closed = metadata.closed().is_some();
-    let mut given_up = Vec::new();
-    let mut may_lose_more = false;
-    for fragment in &missing.fragments {
-        let lost: Vec<NodeId> = fragment.lost.iter().copied().filter(|node| *node != VACANT).collect();
-        if lost.len() < metadata.replication.ack_quorum() as usize {
-            continue;
-        }
-        // Only the writer of a ledger, and a later check, know that each bookie has all entries of its slot.
-        may_lose_more |= !is_closed || metadata.unchecked;
-        if !fragment.settled {
-            given_up = lost;
-        }
-    }
+    let has_lost_ack_quorum = missing.fragments.iter().any(|fragment| {
+        let lost = fragment.lost.iter().filter(|node| **node != VACANT);
+        lost.count() >= metadata.replication.ack_quorum() as usize
+    });
+    // Only the writer of a ledger, and a later check, know that each bookie has all entries of its slot.
+    let may_lose_more = has_lost_ack_quorum && (metadata.closed().is_none() || metadata.unchecked);
     if missing.entries_without_replica == 0 && !may_lose_more {
         return None;
     }
     let loss = LedgerLoss { entries: missing.entries_without_replica, may_lose_more };
+    let given_up = metadata.bookies().difference(survivors).copied().collect();
     Some((loss, LedgerMetadata { accepts_loss: true, given_up, ..metadata }))
 }
 

@@ -51,8 +51,10 @@ pub struct TopicLoss {
     pub lost_entries: u64,
     /// Messages may be lost that had not reached a survivor yet.
     pub may_lose_latest: bool,
-    /// Acknowledgements, or the topic's compacted log or indexes, may be lost.
-    pub may_lose_state: bool,
+    /// A part of its cursor ledger, compacted log or indexes has no surviving replica.
+    pub loses_state: bool,
+    /// The latest changes of those may be lost, such as acknowledgements.
+    pub may_lose_latest_state: bool,
 }
 
 impl RecoveryReport {
@@ -100,7 +102,11 @@ fn topic_loss(
         loss.lost_entries += lost.entries;
         loss.may_lose_latest |= lost.may_lose_more;
     }
-    let mut state_ledgers = record.attached_ledgers().map(|ledger| ledger.id).chain(record.cursor_ledger);
-    loss.may_lose_state = state_ledgers.any(|ledger| losses.contains_key(&ledger));
-    (loss.lost_entries > 0 || loss.may_lose_latest || loss.may_lose_state).then_some(loss)
+    let state_ledgers = record.attached_ledgers().map(|ledger| ledger.id).chain(record.cursor_ledger);
+    for lost in state_ledgers.filter_map(|ledger| losses.get(&ledger)) {
+        loss.loses_state |= lost.entries > 0;
+        loss.may_lose_latest_state |= lost.may_lose_more;
+    }
+    let is_affected = loss.lost_entries > 0 || loss.may_lose_latest || loss.loses_state || loss.may_lose_latest_state;
+    is_affected.then_some(loss)
 }
