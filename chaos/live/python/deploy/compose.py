@@ -12,7 +12,7 @@ from urllib.request import urlopen
 
 from deploy.podman import ROOT, TOOLS, Podman, enter_namespaces
 from geo.proxied_regions import await_receipts, check_nothing_is_missing
-from geo.proxy_clients import PUBLISHERS
+from geo.proxy_clients import PUBLISHERS, Endpoint
 from kafka.kafka_clients import Clients, values
 from region import run, until
 
@@ -40,7 +40,7 @@ def primary_known_at(port: int) -> str:
 def one_server_keeps_its_messages(podman: Podman) -> None:
     compose = compose_of(podman, "compose.yaml")
     compose("up", "--detach", "--wait")
-    publishers = [kind(PORTS, is_tuned=True) for kind in PUBLISHERS]
+    publishers = [kind(Endpoint(PORTS), is_tuned=True) for kind in PUBLISHERS]
     await_receipts(publishers, 0)
     for publisher in publishers:
         check_nothing_is_missing(publisher)

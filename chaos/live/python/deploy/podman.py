@@ -69,6 +69,16 @@ def prepare_namespaces(folder: Path) -> None:
         subprocess.run(["umount", "/sys/fs/cgroup/unified"], check=True)
 
 
+def image_files(binary: Path, destination: str) -> dict[str, Path]:
+    """A binary and its libraries, by their paths in an image."""
+    files = {destination: binary}
+    libraries = subprocess.run(["ldd", binary], env={"PATH": os.environ["PATH"]}, capture_output=True, text=True).stdout
+    # The loader keeps its path. It has no cache in the image, so the libraries go where it always looks.
+    for name, path in re.findall(r"(?:(\S+) => )?(/\S+) \(0x", libraries):
+        files[f"/usr/lib/{name}" if name else path] = Path(path)
+    return files
+
+
 class Podman:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -108,11 +118,7 @@ class Podman:
         """Builds the last stage of deploy/Dockerfile, with the binary under test in place of the first stage's result."""
         context = self.folder / "context"
         (context / "volume").mkdir(parents=True)
-        files = {"/usr/bin/meridian": BINARY}
-        # The loader keeps its path. It has no cache in the image, so the libraries go where it always looks.
-        for name, path in re.findall(r"(?:(\S+) => )?(/\S+) \(0x", self.attempt("ldd", BINARY).stdout):
-            files[f"/usr/lib/{name}" if name else path] = path
-        for path, source in files.items():
+        for path, source in image_files(Path(BINARY), "/usr/bin/meridian").items():
             target = Path(f"{context}/image{path}")
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(source, target)

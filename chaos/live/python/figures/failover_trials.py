@@ -32,7 +32,7 @@ from geo.proxied_regions import (
     p99,
     protect_with_witness,
 )
-from geo.proxy_clients import PUBLISHERS
+from geo.proxy_clients import PUBLISHERS, Endpoint
 from geo.witness import await_eligible, record, serves
 from region import until
 
@@ -132,7 +132,7 @@ def main() -> None:
             sites[0].must("admin", "namespaces", "set-geo-durability", NAMESPACE, "--mode", "sync", "--regions", "1")
         proxy = stack.enter_context(closing(Proxy(haproxy, options.directory, sites, ports)))
         await_clients(sites[0], proxy, [])
-        publishers = [kind(ports, not options.defaults) for kind in PUBLISHERS]
+        publishers = [kind(Endpoint(ports), not options.defaults) for kind in PUBLISHERS]
         await_clients(sites[0], proxy, publishers)
         stack.callback(summarize, options.directory / "failover_trials.json", times)
         run_trials(options, sites, proxy, publishers, times)

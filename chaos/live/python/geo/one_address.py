@@ -22,7 +22,7 @@ from geo.proxied_regions import (
     protect_with_witness,
     start_nodes,
 )
-from geo.proxy_clients import HOST, PUBLISHERS
+from geo.proxy_clients import HOST, PUBLISHERS, Endpoint
 from geo.witness import Witness, await_eligible, serves
 from region import Region, free_ports, until
 
@@ -124,8 +124,8 @@ def main():
         primary, standby = start_regions(stack, options.folder, options.nodes, ports, options.listener)
         proxy = stack.enter_context(closing(Proxy(program, options.folder, (primary, standby), ports)))
         until("the proxy routes to east", lambda: proxy.routes_to(primary))
-        publishers = [kind(ports, True) for kind in PUBLISHERS]
-        publishers += [kind(ports, False) for kind in PUBLISHERS if options.defaults]
+        publishers = [kind(Endpoint(ports), True) for kind in PUBLISHERS]
+        publishers += [kind(Endpoint(ports), False) for kind in PUBLISHERS if options.defaults]
         for fault in ("kill", "freeze") * options.trials:
             for name, seconds in fail_over(fault, primary, standby, proxy, publishers).items():
                 times[fault, name].append(seconds)

@@ -12,6 +12,8 @@ import time
 import urllib.error
 import urllib.request
 from contextlib import closing, suppress
+from dataclasses import dataclass
+from typing import Any
 
 import paho.mqtt.client as paho
 import pika
@@ -33,12 +35,57 @@ KAFKA_SETTINGS = {
 }
 
 
-class Publisher:
-    """A subclass has `send`, which returns after a receipt or raises one of its `errors`, and `read`, which returns payloads."""
+@dataclass(frozen=True)
+class Endpoint:
+    """The address of the clients, and their login. Without a token, they use the default namespace."""
 
-    def __init__(self, ports, is_tuned):
-        self.port, self.is_tuned = ports[self.protocol], is_tuned
-        self.name = self.protocol if is_tuned else f"{self.protocol}-defaults"
+    ports: dict[str, int]
+    host: str = HOST
+    namespace: str = NAMESPACE
+    token: str | None = None
+
+    @property
+    def login(self) -> tuple[str, str]:
+        return f"admin@{self.namespace}", f"token:{self.token}"
+
+    @property
+    def mqtt_host(self) -> str:
+        """For `Mqtt`, which takes an endpoint in place of a node."""
+        return self.host
+
+    def pulsar_client(self, **options: Any) -> pulsar.Client:
+        authentication = pulsar.AuthenticationToken(self.token) if self.token else None
+        return pulsar.Client(f"pulsar://{self.host}:{self.ports['pulsar']}", authentication, logger=QUIET, **options)
+
+    def kafka_settings(self) -> dict[str, Any]:
+        settings = {"bootstrap.servers": f"{self.host}:{self.ports['kafka']}", "log_level": 2}
+        if self.token:
+            user, password = self.login
+            settings |= {"security.protocol": "sasl_plaintext", "sasl.mechanism": "PLAIN"}
+            settings |= {"sasl.username": user, "sasl.password": password}
+        return settings
+
+    def log_in_mqtt(self, client: paho.Client) -> None:
+        if self.token:
+            client.username_pw_set(*self.login)
+
+    def amqp_channel(self, **parameters: Any) -> pika.adapters.blocking_connection.BlockingChannel:
+        if self.token:
+            parameters |= {"virtual_host": self.namespace, "login": self.login}
+        return amqp_channel(self.ports["amqp"], host=self.host, **parameters)
+
+
+class Publisher:
+    """A subclass has `send`, which returns after a receipt or raises one of its `errors`, and `read`, which returns payloads.
+
+    `name` is that of the topic or queue. Numbers are padded with spaces to `size` bytes.
+    """
+
+    def __init__(self, endpoint, is_tuned, name=None, size=0):
+        self.endpoint = endpoint
+        self.is_tuned = is_tuned
+        self.name = name or (self.protocol if is_tuned else f"{self.protocol}-defaults")
+        self.size = size
         # The number, the time of the send and the time of the receipt.
         self.receipts, self.received, self.last_error = [], set(), None
         self.stopping = threading.Event()
@@ -53,7 +100,7 @@ class Publisher:
         for number in itertools.count():
             sent_at, pause = time.monotonic(), PUBLISH_INTERVAL_S
             try:
-                self.send(b"%d" % number)
+                self.send(str(number).ljust(self.size).encode())
                 self.receipts.append((number, sent_at, time.monotonic()))
             except self.errors as error:
                 self.last_error, pause = error, RETRY_INTERVAL_S
@@ -80,12 +127,15 @@ class PulsarPublisher(Publisher):
     protocol, errors = "pulsar", pulsar.PulsarException
     client = producer = None
 
+    def prepare(self):
+        self.topic = f"{self.endpoint.namespace}/{self.name}"
+
     def send(self, payload):
         options = {"connection_timeout_ms": 1000, "operation_timeout_seconds": 1} if self.is_tuned else {}
         try:
-            self.client = self.client or pulsar.Client(f"pulsar://{HOST}:{self.port}", logger=QUIET, **options)
+            self.client = self.client or self.endpoint.pulsar_client(**options)
             options = {"send_timeout_millis": 2000} if self.is_tuned else {}
-            self.producer = self.producer or self.client.create_producer(self.name, **options)
+            self.producer = self.producer or self.client.create_producer(self.topic, **options)
             self.producer.send(payload)
         except self.errors:
             if self.is_tuned:
@@ -94,8 +144,8 @@ class PulsarPublisher(Publisher):
             raise
 
     def read(self):
-        with closing(pulsar.Client(f"pulsar://{HOST}:{self.port}", logger=QUIET)) as client:
-            reader = client.create_reader(self.name, pulsar.MessageId.earliest)
+        with closing(self.endpoint.pulsar_client()) as client:
+            reader = client.create_reader(self.topic, pulsar.MessageId.earliest)
             while reader.has_message_available():
                 yield reader.read_next(TIMEOUT * 1000).data()
 
@@ -104,9 +154,11 @@ class KafkaPublisher(Publisher):
     protocol, errors = "kafka", KafkaException
 
     def prepare(self):
-        Clients(self.port).create(self.name)
+        clients = Clients(settings=self.endpoint.kafka_settings())
+        if self.name not in clients.topics():
+            clients.create(self.name)
         settings = KAFKA_SETTINGS if self.is_tuned else {}
-        self.producer = Producer({"bootstrap.servers": f"{HOST}:{self.port}", "log_level": 2, **settings})
+        self.producer = Producer(self.endpoint.kafka_settings() | settings)
 
     def send(self, payload):
         reports = []
@@ -116,7 +168,7 @@ class KafkaPublisher(Publisher):
             raise KafkaException(*reports)
 
     def read(self):
-        return [record.value() for record in Clients(self.port).read(self.name)]
+        return [record.value() for record in Clients(settings=self.endpoint.kafka_settings()).read(self.name)]
 
 
 class MqttPublisher(Publisher):
@@ -125,7 +177,8 @@ class MqttPublisher(Publisher):
     protocol, errors = "mqtt", ConnectionError
 
     def subscriber(self):
-        return Mqtt(self.port, f"{self.name}-subscriber", clean=False, SessionExpiryInterval=86_400)
+        client_id = f"{self.name}-subscriber"
+        return Mqtt(self.endpoint, client_id, clean=False, prepare=self.endpoint.log_in_mqtt, SessionExpiryInterval=86_400)
 
     def prepare(self):
         with self.subscriber() as subscriber:
@@ -135,7 +188,8 @@ class MqttPublisher(Publisher):
         self.client.on_publish = lambda _client, _data, _id, reason, _properties: self.reasons.put(reason)
         if self.is_tuned:
             self.client.reconnect_delay_set(1, 1)
-        self.client.connect(HOST, self.port)
+        self.endpoint.log_in_mqtt(self.client)
+        self.client.connect(self.endpoint.host, self.endpoint.ports["mqtt"])
         self.client.loop_start()
 
     def send(self, payload):
@@ -160,12 +214,12 @@ class AmqpPublisher(Publisher):
     protocol, errors = "amqp", (pika.exceptions.AMQPError, pika.adapters.utils.connection_workflow.AMQPConnectorException)
 
     def prepare(self):
-        self.channel = amqp_channel(self.port)
+        self.channel = self.endpoint.amqp_channel()
         self.channel.queue_declare(self.name, durable=True)
 
     def send(self, payload):
         try:
-            self.channel = self.channel or amqp_channel(self.port)
+            self.channel = self.channel or self.endpoint.amqp_channel()
             self.channel.basic_publish("", self.name, payload, pika.BasicProperties(delivery_mode=2), mandatory=True)
         except self.errors:
             if self.channel:
@@ -175,7 +229,7 @@ class AmqpPublisher(Publisher):
             raise
 
     def read(self):
-        channel = amqp_channel(self.port)
+        channel = self.endpoint.amqp_channel()
         with closing(channel.connection):
             # Up to a message that is newer than the consumer. The rest stays in the queue.
             newest = self.receipts[-1][0]
@@ -200,7 +254,7 @@ class HttpPublisher(Publisher):
             return self.request(error.headers["Location"], body, timeout)
 
     def prepare(self):
-        self.url = f"http://{HOST}:{self.port}/topics/persistent/{NAMESPACE}/{self.name}"
+        self.url = f"http://{self.endpoint.host}:{self.endpoint.ports['http']}/topics/persistent/{NAMESPACE}/{self.name}"
 
     def send(self, payload):
         with self.request(self.url, payload, 2 if self.is_tuned else None) as response:

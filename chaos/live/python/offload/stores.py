@@ -75,11 +75,11 @@ class Directory:
 
 
 class SeaweedFS:
-    """S3. Call `wait` before the first use."""
+    """S3, on the address `bind`. Call `wait` before the first use."""
 
     KEY, SECRET = "meridian-test", "s3-secret-of-the-test"
 
-    def __init__(self, folder, stack):
+    def __init__(self, folder, stack, bind="127.0.0.1"):
         folder = Path(folder) / "seaweedfs"
         folder.mkdir()
         # An administrator's PUT would create a missing bucket.
@@ -93,7 +93,7 @@ class SeaweedFS:
         flags = ports | {"dir": ".", "ip": "127.0.0.1", "s3": "true", "s3.config": "s3.json", "s3.port.iceberg": 0}
         flags |= {"master.telemetry": "false", "master.volumeSizeLimitMB": 256, "volume.max": 100, "volume.minFreeSpace": 0}
         flags |= {"master.electionTimeout": "200ms", "master.heartbeatInterval": "50ms"}
-        flags |= {"filer.localSocket": "filer.sock", "s3.localSocket": "s3.sock"}
+        flags |= {"filer.localSocket": "filer.sock", "s3.localSocket": "s3.sock", "s3.ip.bind": bind}
         launch("weed", ["server", *(f"-{name}={value}" for name, value in flags.items())], folder, stack)
         self.port = ports["s3.port"]
         self.proxy = Proxy(self.port, stack)

@@ -144,10 +144,10 @@ def amqp_url(target):
     return f"amqp://127.0.0.1:{port_of(target, 'amqp')}"
 
 
-def amqp_channel(target, virtual_host="/", login=("guest", "guest"), confirms=True, **parameters):
+def amqp_channel(target, virtual_host="/", login=("guest", "guest"), confirms=True, host="127.0.0.1", **parameters):
     """A blocking pika channel on a new connection to a node or a port."""
     credentials = pika.PlainCredentials(*login)
-    parameters = pika.ConnectionParameters("127.0.0.1", port_of(target, "amqp"), virtual_host, credentials, **parameters)
+    parameters = pika.ConnectionParameters(host, port_of(target, "amqp"), virtual_host, credentials, **parameters)
     channel = pika.BlockingConnection(parameters).channel()
     if confirms:
         channel.confirm_delivery()
