@@ -1,6 +1,6 @@
 """The Helm chart refuses upgrades that would fail or stop the region, and renders nulls and large numbers as valid settings.
 
-The running StatefulSet comes from a stand-in for the Kubernetes API on loopback, which Helm's `lookup` reads."""
+The running StatefulSet and its pods come from a stand-in for the Kubernetes API on loopback, which Helm's `lookup` reads."""
 
 import json
 import sys
@@ -16,7 +16,8 @@ from pods import one
 
 STATEFUL_SET = "/apis/apps/v1/namespaces/default/statefulsets/east-meridian-broker"
 CONFIG_MAP = "/api/v1/namespaces/default/configmaps/east-meridian-broker"
-KINDS = {"v1": ["Secret", "ConfigMap", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
+PODS = "/api/v1/namespaces/default/pods"
+KINDS = {"v1": ["Secret", "ConfigMap", "Service", "Pod"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
 
 
 def discovery() -> dict[str, Any]:
@@ -84,6 +85,44 @@ def check_upgrades(kubeconfig: Path) -> None:
     assert "would delete east-meridian-witness" in helm(OPEN, *words).stderr
 
 
+def check_rollout(kubeconfig: Path) -> None:
+    running = rendered(OPEN, "StatefulSet")
+    running["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "Helm"
+    running["metadata"]["annotations"] = {"meta.helm.sh/release-name": "east", "meta.helm.sh/release-namespace": "default"}
+    Api.documents[STATEFUL_SET] = running
+
+    def strategy(*pods: str, available: int = 3, **meridian: object) -> Any:
+        """Each pod is `old` or `new`, and may be `unready`, `stopping` or `missing`."""
+        running["status"] = {"availableReplicas": available}
+        for ordinal, state in enumerate(pods):
+            metadata = running["spec"]["template"]["metadata"] if "new" in state else {}
+            if "stopping" in state:
+                metadata = metadata | {"deletionTimestamp": "2027-01-01T00:00:00Z"}
+            status = {"conditions": [{"type": "Ready", "status": str("unready" not in state)}]}
+            pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "status": status}
+            Api.documents[f"{PODS}/east-meridian-broker-{ordinal}"] = None if state == "missing" else pod
+        words = ("template", "east", CHART, "--kubeconfig", kubeconfig, "--dry-run=server", "--disable-openapi-validation")
+        done = helm(OPEN | {"meridian": {"insecure": True, **meridian}}, *words)
+        assert done.returncode == 0, done.stderr
+        return one([it for it in yaml.safe_load_all(done.stdout) if it], "StatefulSet")["spec"]["updateStrategy"]
+
+    def restarts_from(ordinal: int) -> dict[str, Any]:
+        return {"type": "RollingUpdate", "rollingUpdate": {"partition": ordinal}}
+
+    for state in ("old unready", "new unready", "old stopping", "missing"):
+        assert strategy(state, "old", "new") == {"type": "OnDelete"}, state
+    assert strategy("old", "old", "new", available=2) == {"type": "OnDelete"}
+    assert strategy("old", "old", "old") == restarts_from(2)
+    assert strategy("old", "old", "new") == restarts_from(0)
+    assert strategy("new unready", "new", "new") == restarts_from(0)
+    assert strategy("old unready", "old", "old", stopWaitSeconds=0) == restarts_from(0)
+    del Api.documents[STATEFUL_SET]
+
+    # As after `helm upgrade --reuse-values` from a chart without this value.
+    without_value = OPEN | {"meridian": {"insecure": True, "stopWaitSeconds": None}}
+    assert rendered(without_value, "StatefulSet")["spec"]["template"] == running["spec"]["template"]
+
+
 def check_shards(kubeconfig: Path) -> None:
     def shards(resources: dict[str, Any] | None, *flags: str, **meridian: object) -> int:
         chosen = OPEN | {"meridian": {"insecure": True, **meridian}, "broker": {"resources": resources}}
@@ -133,6 +172,7 @@ def main(folder: Path) -> None:
         kubeconfig = folder / "kubeconfig"
         kubeconfig.write_text(json.dumps({"clusters": clusters, "contexts": contexts, "current-context": "test"}))
         check_shards(kubeconfig)
+        check_rollout(kubeconfig)
         check_upgrades(kubeconfig)
         server.shutdown()
 

@@ -103,7 +103,7 @@ openid_{{ trimPrefix "openID" $key | trimSuffix "Path" | snakecase }}: {{ toJson
 {{- if $auth.authentication.openid.enabled }}{{ $_ := merge $all (omit $auth.authentication.openid "enabled") }}{{ end }}
 {{- end }}
 {{- /* An older image ignores an unknown key here, and would refuse it in the TOML file. */}}
-{{- with int .Values.meridian.stopWaitSeconds }}{{ $_ := set $all "meridianStopWaitSeconds" . }}{{ end }}
+{{- with int (include "meridian.stopWaitSeconds" .) }}{{ $_ := set $all "meridianStopWaitSeconds" . }}{{ end }}
 {{- if include "meridian.drainsOnScaleDown" . }}{{ $_ := set $all "meridianKubernetesDir" "/etc/meridian/kubernetes" }}{{ end }}
 {{- range $key, $value := omit .Values.broker.configData "PULSAR_MEM" "PULSAR_GC" "PULSAR_EXTRA_OPTS" }}
 {{- $_ := set $all (trimPrefix "PULSAR_PREFIX_" $key) $value }}

@@ -33,8 +33,7 @@ subjects:
 
 {{/* Whether the context's pods store entries, and leave the region when they are scaled away. */}}
 {{- define "meridian.drainsOnScaleDown" -}}
-{{- $isEnabled := and (dig "drainOnScaleDown" true .Values.meridian) (int .Values.meridian.stopWaitSeconds) }}
-{{- if and $isEnabled (not (include "meridian.witness" .)) (not (include "meridian.stateless" .)) }}true{{ end }}
+{{- if and (dig "drainOnScaleDown" true .Values.meridian) (include "meridian.waits" .) }}true{{ end }}
 {{- end }}
 
 {{/* The volume for [node] kubernetes_dir. Kubernetes does not renew the token of a terminating pod, so it outlasts the wait. */}}
@@ -43,7 +42,7 @@ subjects:
   projected:
     defaultMode: 288 # 0440
     sources:
-      - serviceAccountToken: {path: token, expirationSeconds: {{ add (int .Values.meridian.stopWaitSeconds) 86400 }}}
+      - serviceAccountToken: {path: token, expirationSeconds: {{ add (include "meridian.stopWaitSeconds" .) 86400 }}}
       - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
       - downwardAPI:
           items:

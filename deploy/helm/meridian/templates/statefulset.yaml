@@ -22,13 +22,18 @@ spec:
   # No node is ready without the others: one after the other they would never start.
   podManagementPolicy: Parallel
   minReadySeconds: {{ int $broker.minReadySeconds }}
-  updateStrategy: {{- toYaml $broker.updateStrategy | nindent 4 }}
+  updateStrategy: {{- toYaml (include "meridian.rollout" . | fromYaml).strategy | nindent 4 }}
   selector:
     matchLabels: {{- include "meridian.selector" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "meridian.labels" . | nindent 8 }}
       {{- $annotations := deepCopy $broker.annotations }}
+      {{- $stopWait := 0 }}
+      {{- if include "meridian.waits" . }}
+      {{- $stopWait = include "meridian.stopWaitSeconds" . }}
+      {{- $_ := set $annotations "meridian/waits-to-stop" "true" }}
+      {{- end }}
       {{- if $broker.restartPodsOnConfigMapChange }}
       {{- /* Members need no list of the pods. Restarted while one is taken away, two nodes would lack at once. */}}
       {{- $toml := regexReplaceAll "(?m)^(founders|join) = .*\n" (include "meridian.toml" .) "" }}
@@ -36,9 +41,7 @@ spec:
       {{- end }}
       annotations: {{- toYaml $annotations | nindent 8 }}
     spec:
-      {{- /* A witness and a broker without volumes never wait for the region. */}}
-      {{- $waits := not (or $witness (include "meridian.stateless" .)) }}
-      terminationGracePeriodSeconds: {{ add (int $broker.gracePeriod) (ternary (int .Values.meridian.stopWaitSeconds) 0 $waits) }}
+      terminationGracePeriodSeconds: {{ add (int $broker.gracePeriod) $stopWait }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "meridian.podSecurity" . | nindent 8 }}
