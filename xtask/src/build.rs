@@ -5,7 +5,7 @@
 use crate::artifacts::{self, Executable};
 use crate::metadata::{Metadata, Scope};
 use crate::steps::{self, Outcome, Priority};
-use crate::{oldest, python, skips};
+use crate::{old_versions, python, skips};
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -92,7 +92,7 @@ impl<'a> Build<'a> {
         command.env("MERIDIAN_BIN", self.binary("meridian"));
         command.env("MERIDIAN_PYTHON", python::tool(self.root, "python"));
         command.env("MERIDIAN_CLIENTS", self.clients());
-        command.env("MERIDIAN_OLDEST_BIN", oldest::binary(&self.metadata));
+        command.env("MERIDIAN_OLDEST_BIN", old_versions::binary(&self.metadata, old_versions::OLDEST));
         Ok(command)
     }
 

@@ -1,4 +1,4 @@
-//! Developer tasks: test, merge-check, lint, bench, speed-goals, chaos, bugs, tidy, docs, codegen.
+//! Developer tasks: test, merge-check, lint, bench, speed-goals, chaos, kubernetes, bugs, tidy, docs, codegen.
 //!
 //! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
 //! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
@@ -12,7 +12,7 @@ mod lint;
 mod measure;
 mod merge_check;
 mod metadata;
-mod oldest;
+mod old_versions;
 mod prerequisites;
 mod python;
 mod quick_tests;
@@ -75,6 +75,8 @@ enum Task {
     SpeedGoals,
     /// Inject faults into a region of three real nodes for a given time, and write a report with the history.
     Chaos(measure::Chaos),
+    /// Run the Helm chart on a real Kubernetes under load and faults, or with --soak for two hours (as root; nothing else should run).
+    Kubernetes(measure::Kubernetes),
     /// Build the oldest version that can be upgraded from, as `test --all` does for the test of upgrades.
     Oldest,
     /// Enable each seeded bug and report which harness catches it (some minutes).
@@ -110,8 +112,9 @@ fn main() -> Result<ExitCode> {
         Task::Ci => Ok(exit_code(Command::new(root.join(".ci/run")).arg("--all"))),
         Task::Bench { out, parts } => measure::bench(&root, &out, &parts),
         Task::Chaos(chaos) => measure::chaos(&root, &chaos),
+        Task::Kubernetes(options) => measure::kubernetes(&root, &options),
         Task::Oldest => with_build(&root, Profile::Ci, |build, steps| {
-            steps.run("the oldest version", || oldest::build(&root, &build.metadata));
+            steps.run("the oldest version", || old_versions::build(&root, &build.metadata, old_versions::OLDEST));
         }),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),

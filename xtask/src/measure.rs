@@ -1,10 +1,11 @@
-//! Measurements of the release build: `cargo xtask bench`, `speed-goals` and `chaos`.
+//! Measurements of the release build: `cargo xtask bench`, `speed-goals`, `chaos` and `kubernetes`.
 
 use crate::build::{Build, Profile};
 use crate::metadata::{Metadata, Scope};
+use crate::old_versions::{self, WITHOUT_STOP_WAIT};
 use crate::python::{self, Packages};
 use crate::steps::{self, Outcome, Steps};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
@@ -67,6 +68,61 @@ pub(crate) fn chaos(root: &Path, wanted: &Chaos) -> Result<ExitCode> {
         }
         command.args(wanted.brief.then_some("--brief")).args(wanted.calm.then_some("--calm"));
         command.args(&wanted.faults);
+    })
+}
+
+/// Options of a run on Kubernetes.
+#[derive(clap::Args)]
+pub(crate) struct Kubernetes {
+    /// Gets a directory for each run, with the report and the logs.
+    #[arg(long, default_value = "target/kubernetes-runs")]
+    out: PathBuf,
+    /// Repeat the steps in a random order, and check that the nodes' use of resources does not grow.
+    #[arg(long)]
+    soak: bool,
+    /// How long the soak injects faults.
+    #[arg(long, default_value_t = 120.0, requires = "soak")]
+    minutes: f64,
+    /// Seed for the order and targets of the soak's faults [default: random, and printed].
+    #[arg(long, requires = "soak")]
+    seed: Option<u32>,
+    /// The steps to run [default: all].
+    #[arg(value_parser = ["upgrade", "replace", "credentials", "scale", "lose-cluster"])]
+    steps: Vec<String>,
+}
+
+impl Kubernetes {
+    fn needs_old_version(&self) -> bool {
+        !self.soak && (self.steps.is_empty() || self.steps.iter().any(|step| step == "upgrade"))
+    }
+}
+
+/// Installs the tools, builds the binaries, and runs the scenario or the soak of `chaos/live/python/kubernetes`.
+///
+/// # Errors
+/// If the tools or the old version are unavailable; a failing later step sets the exit code and is not an error.
+pub(crate) fn kubernetes(root: &Path, options: &Kubernetes) -> Result<ExitCode> {
+    let metadata = Metadata::read(root, Scope::Workspace)?;
+    let installed = steps::execute(&mut Command::new(root.join(".ci/kubernetes")));
+    ensure!(installed == Outcome::Passed, ".ci/kubernetes could not install the tools");
+    let old_binary = old_versions::binary(&metadata, WITHOUT_STOP_WAIT);
+    if options.needs_old_version() {
+        let built = old_versions::build(root, &metadata, WITHOUT_STOP_WAIT);
+        ensure!(
+            built == Outcome::Passed && old_binary.exists(),
+            "the step `upgrade` needs a build of {WITHOUT_STOP_WAIT}"
+        );
+    }
+    script(root, "Kubernetes", |command| {
+        command.env("PYTHONPATH", root.join("chaos/live/python"));
+        command.env("MERIDIAN_PREVIOUS_BIN", old_binary).env("MERIDIAN_SPEED_GOALS", "1");
+        command.args(["-m", "kubernetes"]).arg(&options.out).args(&options.steps);
+        if options.soak {
+            command.arg("--soak-minutes").arg(options.minutes.to_string());
+        }
+        if let Some(seed) = options.seed {
+            command.arg("--seed").arg(seed.to_string());
+        }
     })
 }
 

@@ -7,7 +7,7 @@ use crate::build::Build;
 use crate::harnesses::{Job, Selection};
 use crate::python::{self, Packages};
 use crate::steps::{self, Outcome, Priority, Steps};
-use crate::{clients, harnesses, lint, oldest, skips, slow_tests, worker};
+use crate::{clients, harnesses, lint, old_versions, skips, slow_tests, worker};
 use std::process::Command;
 use std::thread;
 
@@ -137,7 +137,7 @@ impl Run<'_> {
         steps.run("slow unit tests, model checker and seeded bugs", || harnesses::run(build.root, tests));
         if *suite == Suite::All {
             steps.run("documentation tests", || steps::execute(build.cargo("test").arg("--doc")));
-            steps.run("the oldest version", || oldest::build(build.root, &build.metadata));
+            steps.run("the oldest version", || old_versions::build(build.root, &build.metadata, old_versions::OLDEST));
         }
         Some(scenarios)
     }

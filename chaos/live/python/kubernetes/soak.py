@@ -1,0 +1,89 @@
+"""The faults of the scenario in a random order, in two regions with a witness. The nodes' use of resources must not grow."""
+
+import json
+import random
+import time
+from collections.abc import Callable
+
+from kubernetes import faults
+from kubernetes.clients import Clients, Result
+from kubernetes.commands import report, wait_for
+from kubernetes.regions import TwoRegions
+from kubernetes.release import Release
+from kubernetes.testbed import Testbed
+from kubernetes.usage import Usage, excess, measure
+
+# Storage is freed in whole ledgers, and by default this light load would fill one in more than an hour.
+LEDGER_ENTRIES = 200
+SETTINGS = {"topics": {"ledger_max_entries": LEDGER_ENTRIES}, "offload": {"keep_deleted_seconds": 60}}
+CLEANUP_TIMEOUT_S = 600
+FAULTS_IN_A_REGION: dict[str, Callable[[Release], None]] = {
+    "upgrade": faults.upgrade_with_a_pod_down,
+    "replace": faults.replace_machines,
+    "credentials": faults.roll_out_wrong_credentials,
+    "scale": faults.scale_up_and_down,
+}
+
+
+class Soak:
+    def __init__(self, testbed: Testbed) -> None:
+        values = testbed.folder / "soak-values.json"
+        values.write_text(json.dumps({"meridian": {"config": SETTINGS}}))
+        self.history = testbed.folder / "usage.jsonl"
+        self.regions = TwoRegions(testbed, [values])
+        self.clients = Clients(self.regions.east, self.regions.endpoint, is_tuned=True)
+        publishers = [flow.publisher for flow in self.clients.backlogs]
+        wait_for("the topics have filled two ledgers", lambda: all(len(it.receipts) > 2 * LEDGER_ENTRIES for it in publishers))
+        self.clients.check_deliveries()
+        self.baseline = self.record_usage("the beginning")
+
+    def usage(self) -> dict[str, Usage]:
+        """By role, because the regions swap their roles."""
+        standby = self.regions.standby()
+        roles = {"primary": self.regions.other(standby), "standby": standby, "witness": self.regions.witness}
+        return {role: measure(release) for role, release in roles.items()}
+
+    def record_usage(self, event: str) -> dict[str, Usage]:
+        usage = self.usage()
+        with self.history.open("a") as history:
+            print(json.dumps({"after": event, **usage}), file=history)
+        report(f"  usage after {event}: {usage}")
+        return usage
+
+    def check_usage(self) -> None:
+        def growth() -> list[str]:
+            return [f"{role}: {text}" for role, now in self.usage().items() for text in excess(self.baseline[role], now)]
+
+        try:
+            wait_for("the nodes use what they did at the beginning", lambda: not growth(), CLEANUP_TIMEOUT_S)
+        except AssertionError as error:
+            error.add_note("\n".join(growth()))
+            raise
+
+    def inject(self, step: str, region: Release) -> None:
+        is_loss = step == "lose-cluster"
+        if is_loss:
+            # The new region begins with nothing, which would hide what has accumulated in this one.
+            self.check_usage()
+        role = "standby" if region is self.regions.standby() else "primary"
+        event = f"{step} in the {role} {region.name}"
+        with self.clients.checking(event, has_failover=is_loss):
+            if is_loss:
+                faults.lose_and_reinstall(self.regions, region)
+            else:
+                FAULTS_IN_A_REGION[step](region)
+            self.regions.wait_for_standby(self.regions.standby())
+        self.record_usage(event)
+
+
+def run_soak(testbed: Testbed, steps: list[str], minutes: float, seed: int) -> list[Result]:
+    report(f"seed {seed}")
+    chance = random.Random(seed)
+    soak = Soak(testbed)
+    deadline = time.monotonic() + minutes * 60
+    while time.monotonic() < deadline:
+        soak.inject(chance.choice(steps), chance.choice([soak.regions.east, soak.regions.west]))
+    soak.check_usage()
+    soak.record_usage("the cleanup")
+    soak.clients.stop()
+    return soak.clients.results
