@@ -20,27 +20,26 @@ TOLERANCES: Usage = {
 }
 
 
-def read_status(process: Path) -> dict[str, list[str]]:
-    fields = (line.split(":", 1) for line in (process / "status").read_text().splitlines())
-    return {name: value.split() for name, value in fields}
-
-
-def server_process(pod: Manifest) -> Path:
-    """The directory in /proc of the pod's first process. The other one is its watchdog."""
+def processes(pod: Manifest) -> list[Path]:
+    """Their directories in /proc. The container's first process only supervises the server."""
     host_name = f"HOSTNAME={pod['metadata']['name']}".encode()
-    for pid in must("pgrep", "--full", "^/usr/bin/meridian ").split():
-        process = Path("/proc", pid)
-        if read_status(process)["NSpid"][-1] == "1" and host_name in (process / "environ").read_bytes().split(b"\0"):
-            return process
-    raise AssertionError(f"{pod['metadata']['name']} has no process")
+    candidates = [Path("/proc", pid) for pid in must("pgrep", "--full", "^/usr/bin/meridian ").split()]
+    found = [process for process in candidates if host_name in (process / "environ").read_bytes().split(b"\0")]
+    assert len(found) >= 2, f"{pod['metadata']['name']} has the processes {found}"
+    return found
+
+
+def anonymous_bytes(process: Path) -> int:
+    """Without the pages of the binary, whose number depends on which code has run."""
+    [line] = [line for line in (process / "status").read_text().splitlines() if line.startswith("RssAnon:")]
+    return int(line.split()[1]) * 1024
 
 
 def measure_pod(release: Release, pod: Manifest) -> Usage:
-    process = server_process(pod)
+    own = processes(pod)
     usage: Usage = {
-        # Without the pages of the binary, whose number depends on which code has run.
-        "memory bytes": int(read_status(process)["RssAnon"][0]) * 1024,
-        "descriptors": len(list((process / "fd").iterdir())),
+        "memory bytes": sum(map(anonymous_bytes, own)),
+        "descriptors": sum(len(list((process / "fd").iterdir())) for process in own),
         "disk bytes": disk_bytes(release.machine_of(pod).disk),
     }
     if not release.is_witness:
