@@ -110,6 +110,9 @@ class Clients:
         for flow in self.live:
             times[f"{flow.consumer.name} consumer"] = list(flow.consumer.received.values())
         pauses = {client: longest_pause(client, own, began) for client, own in times.items()}
+        for flow in self.live + self.backlogs:
+            if pauses[f"{flow.consumer.name} publisher"] > NOTABLE_PAUSE_S:
+                report(f"  last error of the {flow.consumer.name} publisher: {flow.publisher.last_error!r}")
         self.results.append(Result(step, time.monotonic() - began, has_failover, pauses))
         report("  longest pauses: " + ", ".join(f"{client} {seconds:.1f} s" for client, seconds in pauses.items()))
 
