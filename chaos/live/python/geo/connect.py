@@ -108,8 +108,25 @@ def reconnects_an_emptied_region(east: Site, west: Site) -> None:
     assert read_all(east, "ledger") == ["before"]
 
 
-def refuses_a_removed_region(folder: Path, east: Site, west: Site) -> None:
+def reconnects_a_region_that_has_also_lost_its_list(east: Site, west: Site) -> None:
+    """As under the chart, whose identity directory is read-only. An empty region does not create this tenant."""
     west.start()
+    await_eligible(east, west)
+    east.http("PUT", "/admin/v2/tenants/acme", {"allowedClusters": ["east"]})
+    east.http("PUT", "/admin/v2/namespaces/acme/orders", {})
+    east.must("geo", "protect", "--namespace", "acme/orders", "--primary", "east", "--standby", "west")
+    east.http("PUT", "/admin/v2/persistent/acme/orders/paid/subscription/app")
+    east.http("POST", "/topics/persistent/acme/orders/paid", {"messages": [{"payload": "order"}]})
+    west.kill()
+    next(Path(west.node.folder).rglob("protected-namespaces.json")).unlink()
+    start_on_empty_disks(west)
+
+    must_connect(east.node, west.node)
+    until("west has copied both namespaces", lambda: east.cli("geo", "check", "--to", "west")[0] == 0, 90)
+    assert west.http("GET", "/admin/v2/persistent/acme/orders/paid/stats")["subscriptions"]["app"]["msgBacklog"] == 1
+
+
+def refuses_a_removed_region(folder: Path, east: Site, west: Site) -> None:
     await_eligible(east, west)
     east.must("geo", "remove-region", "west")
     assert_refused(east.node, west.node, "region west was removed from region east")
@@ -169,6 +186,7 @@ def main(folder: Path) -> None:
         east.must("geo", "add-witness", "--url", witness.url)
         refuses_conflicts(folder, east.node, witness)
         reconnects_an_emptied_region(east, west)
+        reconnects_a_region_that_has_also_lost_its_list(east, west)
         refuses_a_removed_region(folder, east, west)
     for check in (undoes_a_failed_attempt, uses_contexts_and_only_the_given_ports):
         with ExitStack() as stack:

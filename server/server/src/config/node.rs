@@ -107,7 +107,9 @@ impl ServerConfig {
             let rule = "the other nodes must know the port: set a fixed one";
             return Err(ConfigError::new("[node] peer_port", rule));
         }
+        // The pods of a StatefulSet share one list, which `kubectl scale` does not extend. A later pod joins the listed ones.
         if !node.seed_nodes.is_empty()
+            && node.kubernetes_dir.is_none()
             && !self.needs_host_detection()
             && !node.seed_nodes.contains(&self.peer_address())
         {

@@ -226,6 +226,13 @@ fn founders_are_addresses_that_differ_and_name_this_node() {
 }
 
 #[test]
+fn a_pod_need_not_be_one_of_the_founders() {
+    let mut config = with_seed_nodes(&["127.0.0.1:6665", "127.0.0.1:6675"]);
+    config.node.kubernetes_dir = Some("/etc/meridian/kubernetes".into());
+    config.check().unwrap();
+}
+
+#[test]
 fn a_node_either_bootstraps_or_joins() {
     let mut config = with_seed_nodes(&["127.0.0.1:6655", "127.0.0.1:6665"]);
     config.node.join = vec!["127.0.0.1:6665".to_owned()];
