@@ -107,7 +107,7 @@ def the_survivor_alone_confirms_nothing_with_one_replica():
     assert len(nodes(three)) == 1
     three.http("PUT", "/admin/v2/namespaces/public/created-alone")
 
-    client = pulsar.Client(f"pulsar://{survivor.host}:{survivor.ports['pulsar']}", 	operation_timeout_seconds=3, logger=QUIET)
+    client = pulsar.Client(f"pulsar://{survivor.host}:{survivor.ports['pulsar']}", operation_timeout_seconds=3, logger=QUIET)
     try:
         client.create_producer("public/created-alone/topic", send_timeout_millis=3_000).send(b"unsafe")
     except pulsar.PulsarException:
@@ -155,8 +155,8 @@ def a_survivor_that_restarts_without_a_majority_still_recovers_and_checks_creden
     tokens = {role: run("token", "create", "--secret-key", key, "--subject", role)[1].strip() for role in ("admin", "guest")}
     config = Path(survivor.config)
     open_config = config.read_text()
-    auth = f'authentication_enabled = true\nauthorization_enabled = true\nsuper_user_roles = ["admin"]\ntoken_secret_key = "{key}"'
-    config.write_text(f"{open_config}\n[auth]\n{auth}\n")
+    auth = 'authentication_enabled = true\nauthorization_enabled = true\nsuper_user_roles = ["admin"]'
+    config.write_text(f'{open_config}\n[auth]\n{auth}\ntoken_secret_key = "{key}"\n')
     survivor.launch()
     for node in lost:
         empty_disk(node)

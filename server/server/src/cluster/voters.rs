@@ -21,10 +21,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Waits until the region has the voters that its number of seed nodes calls for; it is not ready before that.
 ///
-/// Only a founder's first start waits for more than three: the region may have been scaled down since. A recovered region does
-/// not wait, because its ledgers keep their number of replicas anyway.
+/// Only the first start of the first three nodes waits for more than three. Later, the list may name pods that are still to come, or
+/// nodes that were removed. A recovered region does not wait, because its ledgers keep their number of replicas anyway.
 pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize, me: LocalNode) {
-    let is_founding = me.incarnation == 1 && me.node.0 <= seed_nodes as u64;
+    let is_founding = me.incarnation == 1 && me.node.0 <= SCALED_NODES_MIN as u64;
     let awaited_nodes = if is_founding { seed_nodes } else { seed_nodes.min(SCALED_NODES_MIN) };
     let mut ticks = tokio::time::interval(POLL_INTERVAL / 6);
     while meta.status().voters.len() < target_voters(awaited_nodes) && removal::last_recovery(meta).is_none() {
