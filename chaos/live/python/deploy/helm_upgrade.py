@@ -17,11 +17,17 @@ from pods import one
 STATEFUL_SET = "/apis/apps/v1/namespaces/default/statefulsets/east-meridian-broker"
 CONFIG_MAP = "/api/v1/namespaces/default/configmaps/east-meridian-broker"
 PODS = "/api/v1/namespaces/default/pods"
-KINDS = {"v1": ["Secret", "ConfigMap", "Service", "Pod"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
+KINDS = {
+    "v1": ["Secret", "ConfigMap", "Service", "Pod"],
+    "apps/v1": ["StatefulSet"],
+    "policy/v1": ["PodDisruptionBudget"],
+    "rbac.authorization.k8s.io/v1": ["Role", "RoleBinding"],
+}
 
 
 def discovery() -> dict[str, Any]:
-    groups = [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}]} for name in ("apps", "policy")]
+    names = [version.removesuffix("/v1") for version in KINDS if "/" in version]
+    groups = [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}]} for name in names]
     documents = {"/version": {"gitVersion": "v1.34.3"}, "/api": {"versions": ["v1"]}, "/apis": {"groups": groups}}
     for version, kinds in KINDS.items():
         resources = [{"name": f"{kind.lower()}s", "kind": kind, "namespaced": True} for kind in kinds]
@@ -61,7 +67,7 @@ def check_upgrades(kubeconfig: Path) -> None:
     for before, ready, after, size, refusal in [
         (3, 3, 1, "1Ti", "cannot shrink below 3"),
         (3, 3, 2, "1Ti", "cannot shrink below 3"),
-        (6, 6, 3, "1Ti", "lower it by one"),
+        (6, 6, 3, "1Ti", None),
         (3, 3, 3, "2Ti", "delete statefulset east-meridian-broker --cascade=orphan"),
         (4, 4, 3, "1024Gi", None),
         (3, 3, 0, "1Ti", None),
@@ -71,6 +77,11 @@ def check_upgrades(kubeconfig: Path) -> None:
         running["spec"]["replicas"], running["status"] = before, {"readyReplicas": ready}
         done = helm(values(after, size), *words)
         assert refusal in done.stderr if refusal else done.returncode == 0, (before, after, size, done.stderr)
+    running["spec"]["replicas"] = 6
+    running["status"] = {"readyReplicas": 6}
+    without_drain = values(3, "1Ti") | {"meridian": {"insecure": True, "drainOnScaleDown": False}}
+    assert "lower it by one" in helm(without_drain, *words).stderr
+    running["spec"]["replicas"] = 3
     two_disks = values(3, "1Ti") | {"meridian": {"insecure": True, "disks": 2}}
     assert "does not let an upgrade add volumes" in helm(two_disks, *words).stderr
     running["spec"] = rendered(two_disks, "StatefulSet")["spec"]
