@@ -8,7 +8,7 @@ from pathlib import Path
 
 from deploy.podman import enter_namespaces, prepare_namespaces
 from offload.stores import SeaweedFS
-from region import BINARY
+from region import BINARY, reserve
 
 from kubernetes.commands import add_tools_to_path, must
 from kubernetes.control_plane import ControlPlane
@@ -16,6 +16,7 @@ from kubernetes.images import meridian_image, sandbox_image
 from kubernetes.machines import Machines
 
 PROGRAMS = ["kube-apiserver", "kubelet", "etcd", "coredns", "helm", "haproxy", "containerd", "crun", "iptables", "conntrack"]
+KUBE_PROXY_PORTS = [10249, 10256]
 # Both name the binary under test, so that an upgrade can go from one to the other.
 TAGS = ["current", "next"]
 
@@ -35,6 +36,9 @@ class Testbed:
         self.stack = stack
         folder.mkdir(parents=True)
         prepare_namespaces(folder)
+        # The store chooses its ports while kube-proxy is still starting.
+        for port in KUBE_PROXY_PORTS:
+            reserve(port)
         self.api = ControlPlane(folder / "control-plane")
         self.store = SeaweedFS(folder, stack, bind="0.0.0.0").wait()
         self.images = folder / "images"
