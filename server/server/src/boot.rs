@@ -156,7 +156,9 @@ impl Server {
         let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity.clone(), seed) })?;
         let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
         let me = match &mut cluster {
-            Some(cluster) => pool.block_on(cluster.register(&meta, &config, &urls))?,
+            Some(cluster) => {
+                pool.block_on(cluster.register(&meta, &config, |record| urls.write_to(record, &config)))?
+            }
             None => STANDALONE,
         };
         let own = own_record::OwnRecord { config: config.clone(), urls: urls.clone(), identity, shared: me.shared };

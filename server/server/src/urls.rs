@@ -96,6 +96,18 @@ impl Urls {
         let addresses = url.split_once("://").map_or(url, |(_, addresses)| addresses);
         addresses.split(',').any(|address| address.rsplit_once(':').is_some_and(|(host, _)| host == self.host))
     }
+
+    /// Sets the addresses of clients and other regions in this node's record.
+    pub(crate) fn write_to(&self, record: &mut membership::NodeRecord, config: &ServerConfig) {
+        record.set_broker_urls(self.broker());
+        record.http_url = self.web_url();
+        record.https_url = self.https_url();
+        record.kafka_address = self.kafka_address();
+        record.kafka_tls_address = self.kafka_tls_address();
+        record.shards = self.shards();
+        record.listeners = self.listeners(config);
+        record.quic_url = self.quic_url(config);
+    }
 }
 
 #[cfg(test)]

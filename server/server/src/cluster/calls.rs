@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 /// First byte of a call.
 const META: u8 = 1;
 const CLUSTER: u8 = 2;
-const ADMIN: u8 = crate::http::forwarding::CALL_TAG;
+pub(crate) const ADMIN: u8 = 3;
 
 /// A decoded call.
 #[derive(Debug)]

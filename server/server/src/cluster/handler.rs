@@ -10,7 +10,6 @@ use super::calls::{Call, ClusterCall, ClusterResponse, JoinRequest, RegisteredNo
 use super::recovery::{self, RegionRecovery};
 use super::{removal, stamps};
 use crate::clock;
-use crate::http::forwarding::Forwarder;
 use base::{NodeId, RegionName, error_text};
 use bytes::Bytes;
 use membership::{NodeRecord, ROLES_FORMAT};
@@ -34,7 +33,7 @@ pub(crate) struct ClusterHandler {
     member: OnceLock<()>,
     ready: OnceLock<()>,
     /// Weak, because it holds the endpoint that holds this handler.
-    forwarder: OnceLock<Weak<Forwarder>>,
+    forwarder: OnceLock<Weak<dyn CallHandler>>,
     /// Weak for the same reason.
     recovery: OnceLock<Weak<RegionRecovery>>,
 }
@@ -65,8 +64,9 @@ impl ClusterHandler {
         let _ = self.meta.set(meta);
     }
 
-    pub(crate) fn set_forwarder(&self, forwarder: &Arc<Forwarder>) {
-        let _ = self.forwarder.set(Arc::downgrade(forwarder));
+    pub(crate) fn set_forwarder(&self, forwarder: &Arc<impl CallHandler>) {
+        let forwarder = Arc::downgrade(forwarder);
+        let _ = self.forwarder.set(forwarder);
     }
 
     pub(crate) fn set_recovery(&self, recovery: &Arc<RegionRecovery>) {
@@ -97,7 +97,7 @@ impl ClusterHandler {
             }
             Call::Admin(request) => {
                 let forwarder = self.forwarder.get().and_then(Weak::upgrade).ok_or(STILL_STARTING)?;
-                Box::pin(forwarder.handle_call(request)).await
+                forwarder.handle_call(from, request).await
             }
             Call::Cluster(ClusterCall::Standing) => {
                 let standing = if self.member.get().is_some() { JoinStatus::Member } else { JoinStatus::Empty };

@@ -10,9 +10,8 @@ use crate::boot_error::BootError;
 use crate::config::ServerConfig;
 use crate::data_dir::DataDirState;
 use crate::node_identity::IdentityMismatch;
-use crate::urls::Urls;
 use base::NodeId;
-use membership::{NodeFaults, NodeRole};
+use membership::{NodeFaults, NodeRecord, NodeRole};
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};
 use net::peer::{Hello, PeerConfig, PeerEndpoint};
@@ -229,17 +228,10 @@ impl ClusterStartup {
         &mut self,
         meta: &MetaHandle,
         config: &ServerConfig,
-        urls: &Urls,
+        set_addresses: impl Fn(&mut NodeRecord),
     ) -> Result<LocalNode, BootError> {
         let record = joining::take_incarnation(meta, &config.data, &mut self.membership, |record| {
-            record.set_broker_urls(urls.broker());
-            record.http_url = urls.web_url();
-            record.https_url = urls.https_url();
-            record.kafka_address = urls.kafka_address();
-            record.kafka_tls_address = urls.kafka_tls_address();
-            record.shards = urls.shards();
-            record.listeners = urls.listeners(config);
-            record.quic_url = urls.quic_url(config);
+            set_addresses(record);
             record.gateways = u8::try_from(config.replication.gateways).ok();
             record.lacks_store = !config.offload.has_store();
             record.faults = NodeFaults { store: config.offload.has_store(), ..NodeFaults::default() };

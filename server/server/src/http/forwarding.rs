@@ -14,6 +14,7 @@
 mod codec;
 
 use super::{RESPONSE_TIMEOUT, Renderer, call_admin, error_response};
+use crate::cluster::calls;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::view_sync::ViewSync;
 use admin::{HttpRequest, Method};
@@ -21,17 +22,16 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::Response;
+use base::NodeId;
 use broker::AddressOwner;
 use bytes::Bytes;
-use net::peer::PeerEndpoint;
+use net::peer::{CallFuture, CallHandler, PeerEndpoint};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 
 pub(super) const PREFIX: &str = "/admin/v2/meridian/forward/";
-/// The first byte of a forwarded request among the calls between nodes.
-pub(crate) const CALL_TAG: u8 = 3;
 /// Marks a response of the node that the client has named, as opposed to an error of the forwarding node.
 const FORWARDED: &str = "x-meridian-forwarded";
 /// A route that every role may read.
@@ -100,7 +100,7 @@ impl Forwarder {
     ///
     /// # Errors
     /// A message for the client.
-    pub(crate) async fn handle_call(&self, call: Bytes) -> Result<Bytes, String> {
+    async fn run_forwarded(&self, call: Bytes) -> Result<Bytes, String> {
         let request = codec::decode_request(call)?;
         let response = match self.inbound.try_acquire() {
             Ok(_permit) => {
@@ -127,7 +127,7 @@ impl Forwarder {
     async fn call(&self, peers: &PeerEndpoint, peer_address: &str, request: HttpRequest) -> Result<Response, String> {
         // The semaphore is never closed.
         let _permit = self.outbound.acquire().await;
-        let call = [&[CALL_TAG][..], &codec::encode_request(request)].concat().into();
+        let call = [&[calls::ADMIN][..], &codec::encode_request(request)].concat().into();
         let result = peers.call_address(peer_address, call, CALL_TIMEOUT).await; // I3
         let (_, response) = result.map_err(|error| error.to_string())?;
         codec::decode_response(response)
@@ -140,6 +140,12 @@ impl Forwarder {
             original.extensions_mut().insert(client.ip());
         }
         Box::pin(call_admin(&self.node, &self.renderer, request, &mut original)).await
+    }
+}
+
+impl CallHandler for Forwarder {
+    fn handle_call(&self, _from: Option<NodeId>, call: Bytes) -> CallFuture<'_> {
+        Box::pin(self.run_forwarded(call))
     }
 }
 
