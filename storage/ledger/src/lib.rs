@@ -40,7 +40,7 @@ mod validate;
 mod writer;
 
 pub use effects::{LedgerEffect, MetadataOutcome, RequestIds, VersionedMetadata};
-pub use metadata::{Fragment, LedgerMetadata, LedgerState, LostRanges, MetadataError, VACANT};
+pub use metadata::{Fragment, GivenUpBookies, LedgerMetadata, LedgerState, LostRanges, MetadataError, VACANT};
 pub use placement::{Placement, Zones};
 pub use quorum::{FenceCoverage, ReadTally, Recoverability, SlotSet};
 pub use reader::{LedgerReader, ReadError, ReadId, ReaderEffects, ReaderEvent, ReaderOptions};

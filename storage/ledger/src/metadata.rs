@@ -68,9 +68,14 @@ pub struct LedgerMetadata {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_loss: bool,
     /// With `accepts_loss`: its bookies that were lost with the region's majority, and for which nothing waits (ADR 0068).
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub given_up: Vec<NodeId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_up: Option<Box<GivenUpBookies>>,
 }
+
+/// A list that is boxed, because every loaded topic holds the metadata of two ledgers.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct GivenUpBookies(Vec<NodeId>);
 
 /// Ranges of entries in ascending order; never empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -116,7 +121,7 @@ impl LedgerMetadata {
             lost: None,
             is_end_lost: false,
             accepts_loss: false,
-            given_up: Vec::new(),
+            given_up: None,
         };
         metadata.check()?;
         Ok(metadata)
@@ -212,10 +217,20 @@ impl LedgerMetadata {
         &self.fragments[self.fragments.len() - 1]
     }
 
+    pub fn given_up_bookies(&self) -> &[NodeId] {
+        self.given_up.as_ref().map_or(&[], |bookies| &bookies.0)
+    }
+
+    /// The same ledger with its losses accepted, so that nothing waits for these bookies.
+    #[must_use]
+    pub fn giving_up(self, bookies: Vec<NodeId>) -> Self {
+        Self { accepts_loss: true, given_up: Some(Box::new(GivenUpBookies(bookies))), ..self }
+    }
+
     /// The slots of the last fragment whose bookies are given up.
     pub fn given_up_slots(&self) -> SlotSet {
         let slots = self.last_fragment().bookies.iter().zip(0..ENSEMBLE_MAX);
-        slots.filter(|(node, _)| self.given_up.contains(node)).map(|(_, slot)| slot).collect()
+        slots.filter(|(node, _)| self.given_up_bookies().contains(node)).map(|(_, slot)| slot).collect()
     }
 
     /// The journal of a ledger of the storage class `object`, which is its only bookie.
@@ -353,7 +368,7 @@ impl LedgerMetadata {
     /// A copy with `unchecked` cleared, after all bookies have reported their missing entries. A later loss needs a new acceptance.
     #[must_use]
     pub fn checked(&self) -> Self {
-        Self { unchecked: false, accepts_loss: false, given_up: Vec::new(), ..self.clone() }
+        Self { unchecked: false, accepts_loss: false, given_up: None, ..self.clone() }
     }
 
     /// A closed copy. Empty fragments are dropped, except for the first.

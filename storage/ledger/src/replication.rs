@@ -15,9 +15,9 @@ pub const ENSEMBLE_MAX: u32 = 32;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Counts", into = "Counts")]
 pub struct ReplicationConfig {
-    ensemble: u32,
-    write_quorum: u32,
-    ack_quorum: u32,
+    ensemble: u8,
+    write_quorum: u8,
+    ack_quorum: u8,
 }
 
 /// The stored form, not yet checked.
@@ -48,71 +48,73 @@ impl ReplicationConfig {
     /// # Errors
     /// [`ReplicationError`] when I1 does not hold.
     pub fn new(ensemble: u32, write_quorum: u32, ack_quorum: u32) -> Result<Self, ReplicationError> {
+        let error = ReplicationError { ensemble, write_quorum, ack_quorum };
         let ordered = ENSEMBLE_MAX >= ensemble && ensemble >= write_quorum && write_quorum >= ack_quorum;
         if !ordered || ack_quorum == 0 {
-            return Err(ReplicationError { ensemble, write_quorum, ack_quorum });
+            return Err(error);
         }
-        Ok(Self { ensemble, write_quorum, ack_quorum })
+        let narrow = |count: u32| u8::try_from(count).map_err(|_| error);
+        Ok(Self { ensemble: narrow(ensemble)?, write_quorum: narrow(write_quorum)?, ack_quorum: narrow(ack_quorum)? })
     }
 
     /// Bookies over which the ledger is spread.
     pub fn ensemble(self) -> u32 {
-        self.ensemble
+        self.ensemble.into()
     }
 
     /// Replicas of every entry.
     pub fn write_quorum(self) -> u32 {
-        self.write_quorum
+        self.write_quorum.into()
     }
 
     /// Replicas that must be durable before an entry is confirmed.
     pub fn ack_quorum(self) -> u32 {
-        self.ack_quorum
+        self.ack_quorum.into()
     }
 
     /// Fenced nodes after which no ack quorum can form among the others, whatever the entry (B2).
     pub fn fence_coverage(self) -> u32 {
-        self.ensemble - self.ack_quorum + 1
+        self.ensemble() - self.ack_quorum() + 1
     }
 
     /// Explicit negatives of a write set after which the entry cannot have been confirmed (B5).
     pub fn negative_coverage(self) -> u32 {
-        self.write_quorum - self.ack_quorum + 1
+        self.write_quorum() - self.ack_quorum() + 1
     }
 
     /// How many ensemble slots may be vacant while every write set keeps its ack quorum.
     pub fn vacancies_max(self) -> u32 {
-        self.write_quorum - self.ack_quorum
+        self.write_quorum() - self.ack_quorum()
     }
 
     /// The ensemble slot that stores replica `replica` (0-based) of `entry` (I2).
     pub fn slot(self, entry: EntryId, replica: u32) -> u32 {
-        let first = entry.0.rem_euclid(i64::from(self.ensemble));
-        (u32::try_from(first).unwrap_or(0) + replica) % self.ensemble
+        let first = entry.0.rem_euclid(i64::from(self.ensemble()));
+        (u32::try_from(first).unwrap_or(0) + replica) % self.ensemble()
     }
 
     /// The slots that hold `entry`.
     pub fn write_set(self, entry: EntryId) -> SlotSet {
-        if self.write_quorum == self.ensemble {
-            return SlotSet::first(self.ensemble);
+        if self.write_quorum() == self.ensemble() {
+            return SlotSet::first(self.ensemble());
         }
-        (0..self.write_quorum).map(|replica| self.slot(entry, replica)).collect()
+        (0..self.write_quorum()).map(|replica| self.slot(entry, replica)).collect()
     }
 
     /// The last entry below `entry` that `slot` holds, given that it holds `entry`.
     pub fn previous_of(self, entry: EntryId, slot: u32) -> EntryId {
         let before = entry.previous();
-        let gap = i64::from(self.ensemble - self.write_quorum);
+        let gap = i64::from(self.ensemble() - self.write_quorum());
         if self.write_set(before).contains(slot) { before } else { EntryId(before.0 - gap) }
     }
 
     /// How many consecutive entries from `entry` on `slot` holds: 0 when it does not hold `entry`, `None` for all.
     pub fn run_length(self, entry: EntryId, slot: u32) -> Option<u32> {
-        if self.write_quorum == self.ensemble {
+        if self.write_quorum() == self.ensemble() {
             return None;
         }
-        let replica = (slot + self.ensemble - self.slot(entry, 0)) % self.ensemble;
-        Some(if replica < self.write_quorum { replica + 1 } else { 0 })
+        let replica = (slot + self.ensemble() - self.slot(entry, 0)) % self.ensemble();
+        Some(if replica < self.write_quorum() { replica + 1 } else { 0 })
     }
 }
 
@@ -125,7 +127,7 @@ impl TryFrom<Counts> for ReplicationConfig {
 
 impl From<ReplicationConfig> for Counts {
     fn from(config: ReplicationConfig) -> Self {
-        Self { ensemble: config.ensemble, write_quorum: config.write_quorum, ack_quorum: config.ack_quorum }
+        Self { ensemble: config.ensemble(), write_quorum: config.write_quorum(), ack_quorum: config.ack_quorum() }
     }
 }
 

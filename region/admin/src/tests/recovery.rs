@@ -44,10 +44,8 @@ fn i2_only_ledgers_that_may_lack_confirmed_entries_are_marked() {
         fixture.put(LedgerId(1).key(), serde_json::to_vec(&before).unwrap().into());
         recover(&mut fixture, &[1]);
         let given_up = given_up.into_iter().map(NodeId).collect();
-        assert_eq!(
-            stored::<LedgerMetadata>(&fixture, &LedgerId(1).key()),
-            LedgerMetadata { accepts_loss, given_up, ..before }
-        );
+        let expected = if accepts_loss { before.giving_up(given_up) } else { before };
+        assert_eq!(stored::<LedgerMetadata>(&fixture, &LedgerId(1).key()), expected);
     }
 }
 

@@ -447,7 +447,7 @@ fn a_ledger_in_a_journal_is_closed_with_its_exact_length_or_the_error_names_the_
 fn with_given_up(given_up: &[u64], spares: u64) -> Setup {
     let replication = ReplicationConfig::new(3, 3, 2).unwrap();
     let metadata = LedgerMetadata::new(replication, nodes(&[1, 2, 3]), 0).unwrap();
-    let mut setup = Setup::of(LedgerMetadata { given_up: nodes(given_up), ..metadata }, spares);
+    let mut setup = Setup::of(metadata.giving_up(nodes(given_up)), spares);
     let available = (1..=3 + spares).filter(|node| !given_up.contains(node)).map(NodeId).collect();
     setup.recovery.set_available(ms(0), available, &mut setup.fx);
     setup

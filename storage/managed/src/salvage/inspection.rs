@@ -166,7 +166,7 @@ impl Inspection {
             return Ok(());
         };
         let current = decode_ledger(stored).ok_or_else(|| damaged(&ledger.key()))?;
-        env.nodes.removed.extend(&current.metadata.given_up);
+        env.nodes.removed.extend(current.metadata.given_up_bookies());
         if current.metadata.accepts_loss && matches!(self.mode, Mode::Check { .. }) {
             self.mode = Mode::Accept;
         }
@@ -268,7 +268,7 @@ impl Inspection {
             (LossKind::Cursors, Some(first)) => Some((first.start, 0)),
             _ => self.end.map(|end| (end.entries, end.bytes)),
         };
-        let mut changed = LedgerMetadata { accepts_loss: false, given_up: Vec::new(), ..metadata.clone() };
+        let mut changed = LedgerMetadata { accepts_loss: false, given_up: None, ..metadata.clone() };
         if let Some((entries, bytes)) = end {
             changed = changed.closed_at(EntryId(entries.cast_signed() - 1), bytes);
             changed.unchecked = entries > 0 && changed.replication.vacancies_max() > 0;

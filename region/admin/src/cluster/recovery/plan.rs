@@ -86,7 +86,7 @@ fn assess(
     }
     let loss = LedgerLoss { entries: missing.entries_without_replica, may_lose_more };
     let given_up = metadata.bookies().difference(survivors).copied().collect();
-    Some((loss, LedgerMetadata { accepts_loss: true, given_up, ..metadata }))
+    Some((loss, metadata.giving_up(given_up)))
 }
 
 /// I1
