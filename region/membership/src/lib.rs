@@ -28,7 +28,7 @@ pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIME
 pub use gateways::{choose_gateways, set_partitioned};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
 pub use records::{
-    AliveRecord, ListenerAddresses, NodeFaults, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of,
+    AliveRecord, ListenerAddresses, NodeFaults, NodeRecord, OwnerRecord, Pod, ShardAddresses, VERSION, address_of,
 };
 pub use recovery::RecoveryRecord;
 pub use role::{NodeRole, ROLES_FORMAT};

@@ -15,7 +15,7 @@ use wire::commands::BrokerUrls;
 /// The version of this binary.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// `/nodes/ID`: a node's identity and addresses. Written by the node itself, except `retiring` and `is_replaced`.
+/// `/nodes/ID`: a node's identity and addresses. Written by the node itself, except `retiring`, `is_leaving` and `is_replaced`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeRecord {
@@ -78,6 +78,9 @@ pub struct NodeRecord {
     /// The node was scaled away. It gives up its vote and its entries before it stops, and is then removed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_leaving: bool,
+    /// The pod of a storage node on Kubernetes. Older versions drop the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pod: Option<Pod>,
     /// Another node has this one's address, and all of its entries that had a second replica.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_replaced: bool,
@@ -99,6 +102,27 @@ pub struct NodeRecord {
     /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub usage_id: Option<NodeId>,
+}
+
+/// A pod of a Kubernetes StatefulSet.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Pod {
+    pub namespace: String,
+    pub stateful_set: String,
+    pub ordinal: u64,
+}
+
+impl Pod {
+    /// Whether both pods belong to one StatefulSet.
+    pub fn is_sibling_of(&self, other: &Self) -> bool {
+        self.namespace == other.namespace && self.stateful_set == other.stateful_set
+    }
+
+    /// Whether its StatefulSet no longer has this pod. A count of 0 shuts the region down, and removes no node.
+    pub fn is_scaled_away(&self, replicas: u64) -> bool {
+        replicas > 0 && self.ordinal >= replicas
+    }
 }
 
 /// The faults that a node reports in its record. A full disk is in its load report instead, because it may be unable to write then.
@@ -156,6 +180,12 @@ impl NodeRecord {
         self.draining = false;
         self.awaits_stop = false;
         self.cancel_leaving();
+    }
+
+    /// From now on, the node's vote and entries go to other nodes.
+    pub fn begin_leaving(&mut self) {
+        self.is_leaving = true;
+        self.retiring = true;
     }
 
     /// Lets a node that was leaving vote and take entries again.

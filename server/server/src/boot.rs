@@ -368,6 +368,9 @@ fn spawn_cluster_tasks(
     task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
     task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace, config.node.role));
+    if let Some(dir) = config.node.kubernetes_dir.clone() {
+        task::spawn(pool, "scale-down", cluster::scale_down::watch(meta.clone(), dir));
+    }
 }
 
 /// The directory of the region's identity: the configured one that all nodes share, or one in the data directory.

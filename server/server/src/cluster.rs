@@ -3,7 +3,7 @@
 //! `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
 //! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
 //! `brokers` (removal of brokers that are gone), `events` (peer events for the node thread), `recovery` (a lost majority),
-//! `removal` (the disk of a removed node).
+//! `removal` (the disk of a removed node), `scale_down` (pods that were down when they were scaled away).
 //!
 //! **Out of scope**  Liveness and ownership (`cluster`, `broker`), connections (`peer`).
 
@@ -15,6 +15,7 @@ pub(crate) mod handler;
 pub(crate) mod joining;
 pub(crate) mod recovery;
 pub(crate) mod removal;
+pub(crate) mod scale_down;
 pub(crate) mod stamps;
 pub(crate) mod startup;
 pub(crate) mod transport;

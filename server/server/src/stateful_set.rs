@@ -1,4 +1,4 @@
-//! Asks Kubernetes whether this pod stops because its StatefulSet was scaled down (ADR 0066).
+//! Asks Kubernetes whether this pod's StatefulSet was scaled down (ADR 0066).
 //!
 //! A pod gets the same SIGTERM for a restart and for a scale-down. Only the StatefulSet's replica count tells them apart.
 //!
@@ -8,6 +8,7 @@ use admin::StopKind;
 use axum::http::header::{ACCEPT, AUTHORIZATION};
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
+use membership::Pod;
 use net::http_client::{Client, Config, Proxies, Tls};
 use net::tls::{ClientTlsOptions, client_config, explain_server};
 use std::path::Path;
@@ -16,14 +17,32 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(2);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-/// `dir` is `[node] kubernetes_dir`. Its files are read each time, because Kubernetes renews the token.
+/// This node's pod. `dir` is `[node] kubernetes_dir`.
 ///
 /// # Errors
 /// A message for the log.
+pub(crate) fn own_pod(dir: &Path) -> Result<Pod, String> {
+    let name = read(dir, "name")?;
+    let (stateful_set, ordinal) =
+        split_pod_name(&name).ok_or_else(|| format!("the pod {name} belongs to no StatefulSet"))?;
+    Ok(Pod { namespace: read(dir, "namespace")?, stateful_set: stateful_set.to_owned(), ordinal })
+}
+
+/// # Errors
+/// A message for the log.
 pub(crate) async fn stop_kind(dir: &Path) -> Result<StopKind, String> {
-    let pod = read(dir, "name")?;
-    let (name, ordinal) = split_pod_name(&pod).ok_or_else(|| format!("the pod {pod} belongs to no StatefulSet"))?;
-    let namespace = read(dir, "namespace")?;
+    let pod = own_pod(dir)?;
+    let replicas = replica_count(dir, &pod).await?;
+    Ok(if pod.is_scaled_away(replicas) { StopKind::Leave } else { StopKind::Restart })
+}
+
+/// The number of pods that the pod's StatefulSet asks for.
+///
+/// # Errors
+/// A message for the log.
+pub(crate) async fn replica_count(dir: &Path, pod: &Pod) -> Result<u64, String> {
+    let Pod { namespace, stateful_set: name, .. } = pod;
+    // Read each time, because Kubernetes renews it.
     let token = read(dir, "token")?;
     let url = format!("https://{}/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}/scale", api_address()?);
 
@@ -31,9 +50,9 @@ pub(crate) async fn stop_kind(dir: &Path) -> Result<StopKind, String> {
     let request = request.body(Bytes::new()).map_err(|error| format!("invalid request: {error}"))?;
     let response = client(dir)?.send(request).await.map_err(|error| error.to_string())?;
     match response.status() {
-        StatusCode::OK => kind_of(response.body(), ordinal),
+        StatusCode::OK => parse_scale(response.body()),
         // The release is being uninstalled, and keeps its volumes.
-        StatusCode::NOT_FOUND => Ok(StopKind::Restart),
+        StatusCode::NOT_FOUND => Ok(0),
         status => Err(format!("the API responds with {status}; the pod needs `get` on statefulsets/scale of {name}")),
     }
 }
@@ -71,11 +90,10 @@ fn client(dir: &Path) -> Result<Client, String> {
     }))
 }
 
-/// A count of 0, which Kubernetes omits, shuts the region down and removes no node.
-fn kind_of(scale: &[u8], ordinal: u64) -> Result<StopKind, String> {
+/// Kubernetes omits a count of 0.
+fn parse_scale(scale: &[u8]) -> Result<u64, String> {
     let scale: serde_json::Value = serde_json::from_slice(scale).map_err(|error| format!("invalid JSON: {error}"))?;
-    let replicas = scale["spec"]["replicas"].as_u64().unwrap_or(0);
-    Ok(if replicas > 0 && ordinal >= replicas { StopKind::Leave } else { StopKind::Restart })
+    Ok(scale["spec"]["replicas"].as_u64().unwrap_or(0))
 }
 
 #[cfg(test)]
@@ -86,9 +104,13 @@ mod tests {
     fn only_a_pod_beyond_a_positive_replica_count_leaves() {
         let (name, ordinal) = split_pod_name("east-1-meridian-broker-3").unwrap();
         assert_eq!(name, "east-1-meridian-broker");
-        let kind = |spec: &str| kind_of(format!(r#"{{"kind": "Scale", "spec": {spec}}}"#).as_bytes(), ordinal);
-        assert_eq!(kind(r#"{"replicas": 3}"#), Ok(StopKind::Leave));
-        assert_eq!(kind(r#"{"replicas": 4}"#), Ok(StopKind::Restart));
-        assert_eq!(kind("{}"), Ok(StopKind::Restart));
+        let pod = Pod { ordinal, ..Pod::default() };
+        let leaves = |spec: &str| {
+            let scale = format!(r#"{{"kind": "Scale", "spec": {spec}}}"#);
+            pod.is_scaled_away(parse_scale(scale.as_bytes()).unwrap())
+        };
+        assert!(leaves(r#"{"replicas": 3}"#));
+        assert!(!leaves(r#"{"replicas": 4}"#));
+        assert!(!leaves("{}"));
     }
 }

@@ -1,4 +1,4 @@
-"""A region is scaled from three nodes to five and back, twice, as a StatefulSet does it. Nobody changes the membership."""
+"""A region is scaled from three nodes to five and back, several times, as a StatefulSet does it. Nobody changes the membership."""
 
 import json
 import os
@@ -67,14 +67,26 @@ def wait_for_five_voters():
 
 def scale_to_three():
     KubernetesApi.replicas = 3
-    del cluster.nodes[3:]
     for pod in extra_pods:
         pod.process.terminate()
     for pod in extra_pods:
         assert pod.process.wait(180) == 0
-    until("the region has removed both", lambda: sorted(nodes(cluster)) == [1, 2, 3], 60)
+    wait_for_three_nodes()
+
+
+def wait_for_three_nodes():
+    del cluster.nodes[3:]
+    until("the region has removed both", lambda: sorted(nodes(cluster)) == [1, 2, 3], 90)
     assert all(votes(cluster, node) for node in (1, 2, 3))
     go_on(traffic.writers)
+
+
+def start_on_retained_volumes():
+    for pod in extra_pods:
+        pod.launch()
+        assert pod.process.wait(60) == 75, "the kubelet starts it again"
+        pod.start()
+    wait_for_five_voters()
 
 
 def two_pods_leave_together_and_single_replicas_survive():
@@ -96,11 +108,7 @@ def two_pods_leave_together_and_single_replicas_survive():
 
 def pods_on_retained_volumes_join_as_new_nodes():
     KubernetesApi.replicas = 5
-    for pod in extra_pods:
-        pod.launch()
-        assert pod.process.wait(60) == 75, "the kubelet starts it again"
-        pod.start()
-    wait_for_five_voters()
+    start_on_retained_volumes()
     assert sorted(nodes(cluster)) == [1, 2, 3, 6, 7]
 
 
@@ -115,14 +123,19 @@ def a_pod_that_is_only_restarted_stays_a_member():
     scale_to_three()
 
 
+def pods_that_are_down_when_they_are_scaled_away_are_removed():
+    cluster.http("DELETE", f"/admin/v2/namespaces/{SINGLE_REPLICA}?force=true")
+    KubernetesApi.replicas = 5
+    start_on_retained_volumes()
+    for pod in extra_pods:
+        pod.process.kill()
+        pod.process.wait()
+    KubernetesApi.replicas = 3
+    wait_for_three_nodes()
+
+
 def a_pod_of_three_serves_until_the_count_is_corrected():
     pod = cluster.nodes[2]
-    pod.process.terminate()
-    assert pod.process.wait(60) == 0
-    make_pod(pod)
-    pod.start()
-    wait_until_ready(cluster)
-
     KubernetesApi.replicas = 2
     pod.process.terminate()
     until("it says why it waits", lambda: "ledgers need 3 storage nodes, and 2 others" in pod.logged())
@@ -140,6 +153,12 @@ if __name__ == "__main__":
     work = Path(sys.argv[1]).absolute()
     start_api()
     cluster = Cluster(str(work), extra="stop_wait_seconds = 600")
+    for founder in cluster.nodes:
+        founder.process.terminate()
+        assert founder.process.wait(60) == 0
+        make_pod(founder)
+        founder.start()
+        wait_until_ready(cluster)
     extra_pods = [join(cluster, index) for index in (3, 4)]
     for extra_pod in extra_pods:
         make_pod(extra_pod)
@@ -149,6 +168,7 @@ if __name__ == "__main__":
         two_pods_leave_together_and_single_replicas_survive,
         pods_on_retained_volumes_join_as_new_nodes,
         a_pod_that_is_only_restarted_stays_a_member,
+        pods_that_are_down_when_they_are_scaled_away_are_removed,
         a_pod_of_three_serves_until_the_count_is_corrected,
     ]
     run_checks(checks, cluster.nodes)

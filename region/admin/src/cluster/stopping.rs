@@ -83,11 +83,8 @@ fn begin_leaving(context: &Context<'_>) -> Next {
     let node = context.core.options.node;
     let Some(view) = shared_view(context.core) else { return permit() };
     let conditions = drain_conditions(context, node, STAYING_NODES_MIN)?;
-    let leave = |record: &mut NodeRecord| {
-        record.is_leaving = true;
-        record.retiring = true;
-    };
-    edit_own_record(view, conditions, leave, move |_| Err(still_leaving(node, "its entries are being copied")))
+    let then = move |_: &Context<'_>| Err(still_leaving(node, "its entries are being copied"));
+    edit_own_record(view, conditions, NodeRecord::begin_leaving, then)
 }
 
 /// I3

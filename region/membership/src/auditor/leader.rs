@@ -95,6 +95,7 @@ pub(super) struct Leader {
     /// The nodes that were alive at the last change, and those that accept new replicas.
     alive: BTreeSet<NodeId>,
     writable: BTreeSet<NodeId>,
+    leaving: BTreeSet<NodeId>,
     phase: Phase,
     /// When the next scan is due; `None` until the results of the last one are processed.
     scan_at: Option<Mono>,
@@ -126,6 +127,7 @@ impl Leader {
             down: BTreeMap::new(),
             alive: BTreeSet::new(),
             writable: BTreeSet::new(),
+            leaving: BTreeSet::new(),
             phase: Phase::Waiting { due: Mono::default() },
             scan_at: None,
             queue: VecDeque::new(),
@@ -187,7 +189,9 @@ impl Leader {
         }
         self.down.retain(|node, _| view.node(*node).is_some());
         let writable: BTreeSet<NodeId> = writable_nodes(view).collect();
-        if alive != self.alive || writable != self.writable {
+        let leaving = view.bookies().filter(|(_, record, _)| record.is_leaving).map(|(node, ..)| node).collect();
+        if alive != self.alive || writable != self.writable || leaving != self.leaving {
+            self.leaving = leaving;
             self.alive = alive;
             self.writable = writable;
             self.idle_scans = 0;

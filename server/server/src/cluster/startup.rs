@@ -230,6 +230,8 @@ impl ClusterStartup {
         config: &ServerConfig,
         set_addresses: impl Fn(&mut NodeRecord),
     ) -> Result<LocalNode, BootError> {
+        let kubernetes_dir = config.node.kubernetes_dir.as_deref().filter(|_| config.node.role.stores());
+        let pod = kubernetes_dir.and_then(|dir| crate::stateful_set::own_pod(dir).ok());
         let record = joining::take_incarnation(meta, &config.data, &mut self.membership, |record| {
             set_addresses(record);
             record.gateways = u8::try_from(config.replication.gateways).ok();
@@ -237,6 +239,7 @@ impl ClusterStartup {
             record.faults = NodeFaults { store: config.offload.has_store(), ..NodeFaults::default() };
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
+            record.pod.clone_from(&pod);
             record.version = Some(membership::VERSION.to_owned());
             record.newest_format = Some(entry::DATA_FORMAT_NEWEST);
             record.data_format = Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT);

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// No region is scaled down to fewer nodes.
-const SCALED_NODES_MIN: usize = 3;
+pub(super) const SCALED_NODES_MIN: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// Waits until the region has the voters that its number of seed nodes calls for; it is not ready before that.

@@ -78,3 +78,18 @@ fn a_node_that_leaves_is_removed_once_it_is_down_and_its_entries_are_copied() {
     assert_eq!(world.view.node(OLD), None);
     assert!(world.store.get(&keys::left_key(7)).is_some());
 }
+
+#[test]
+fn a_node_that_has_long_been_down_is_removed_as_soon_as_it_is_leaving() {
+    let mut world = World::new(4);
+    world.ledger(1, &[NodeId(1), NodeId(2), OLD], 10);
+    world.stop(OLD);
+    world.run(2000);
+    assert!(world.view.node(OLD).is_some());
+
+    let mut record = world.view.node(OLD).unwrap().clone();
+    record.begin_leaving();
+    world.write(Write::Put { key: keys::node_key(OLD), value: record.encode() });
+    world.run(5);
+    assert_eq!(world.view.node(OLD), None);
+}
