@@ -1,4 +1,4 @@
-"""A region is scaled from three nodes to five and back, several times, as a StatefulSet does it. Nobody changes the membership."""
+"""A region is scaled from three nodes to five and back, as a StatefulSet does it. Nobody changes the membership."""
 
 import json
 import os
