@@ -407,6 +407,13 @@ fn a_kafka_batch_keeps_its_place_after_a_duplicate_and_a_freed_ledger_lowers_the
 }
 
 #[test]
+fn a_node_crashes_while_it_leaves_and_a_recovery_shortens_a_ledger() {
+    for seed in [6, 8, 29] {
+        assert_passes(Kind::Variant(Variant::Operations).pinned_options(seed, &Pins::default()), "operations");
+    }
+}
+
+#[test]
 fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
     for kind in [Kind::Protected, Kind::Lease] {
         // The first seed has old disks, and the others empty ones.

@@ -123,6 +123,12 @@ pub(super) fn advance(world: &mut World) {
 
 fn request_stops(world: &mut World, hosts: &BTreeSet<usize>, kind: StopKind) -> bool {
     world.operations.next_attempt = world.now + INTERVAL;
+    // The region removes a leaving node that has crashed, and Kubernetes does not start its pod again.
+    let registered = world.regions[REGION].nodes();
+    for host in hosts {
+        let host = &mut world.hosts[*host];
+        host.is_lost |= host.process.is_none() && !registered.contains_key(&host.node);
+    }
     let running: Vec<usize> = hosts.iter().copied().filter(|host| !world.hosts[*host].is_lost).collect();
     for host in &running {
         // An isolated node stops unasked after a while, and Kubernetes would not evict it: it is not ready.
@@ -147,9 +153,12 @@ pub(super) fn permit_stop(world: &mut World, by: ShardRef) {
 /// O2
 fn lose_majority(world: &mut World, survivor: usize) -> bool {
     let lost: Vec<usize> = (0..MACHINES_MIN).filter(|host| *host != survivor).collect();
-    let has_everything = world.regions[REGION].ledgers().all(|(ledger, _)| {
-        let Some(kept) = stored_entries(world, survivor, ledger) else { return false };
-        lost.iter().all(|host| stored_entries(world, *host, ledger).is_some_and(|entries| entries.is_subset(&kept)))
+    let has_everything = world.regions[REGION].ledgers().all(|(ledger, metadata)| {
+        // A bookie may have unconfirmed entries beyond the end of a closed ledger.
+        let end = metadata.closed().map_or(ENTRIES_MAX, |(last_entry, _)| last_entry.0 + 1);
+        let entries_of = |host| stored_entries(world, host, ledger, end);
+        let Some(kept) = entries_of(survivor) else { return false };
+        lost.iter().all(|host| entries_of(*host).is_some_and(|entries| entries.is_subset(&kept)))
     });
     if has_everything {
         for host in lost {
@@ -162,12 +171,12 @@ fn lose_majority(world: &mut World, survivor: usize) -> bool {
     has_everything
 }
 
-/// `None` if the host's process does not run.
-fn stored_entries(world: &World, host: usize, ledger: LedgerId) -> Option<BTreeSet<i64>> {
+/// Those before `end`; `None` if the host's process does not run.
+fn stored_entries(world: &World, host: usize, ledger: LedgerId, end: i64) -> Option<BTreeSet<i64>> {
     let bookie = world.hosts[host].process.as_ref()?.shards[0].node.bookie();
     let (missing, until) = bookie.missing(ledger, EntryRange { first: EntryId(0), end: EntryId(ENTRIES_MAX) });
     let is_missing = |entry: &i64| missing.iter().any(|range| (range.first.0..range.end.0).contains(entry));
-    Some((0..until.0).filter(|entry| !is_missing(entry)).collect())
+    Some((0..until.0.min(end)).filter(|entry| !is_missing(entry)).collect())
 }
 
 fn recover(world: &mut World, survivor: usize) -> bool {
