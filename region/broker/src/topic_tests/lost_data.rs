@@ -16,6 +16,7 @@ use entry::kafka::{Builder, ProducerSequence, Record};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
+use tenancy::Retention;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandSubscribe, MessageMetadata};
 
@@ -250,6 +251,27 @@ fn the_last_message_id_names_no_lost_entry() {
         salvage(&mut broker, SalvageOp::Accept);
         let Some(AdminReply::MessageId(id)) = broker.topic_op(TopicOp::LastMessageId).pop() else { panic!() };
         assert_eq!(Some(id.position.entry.0).filter(|entry| *entry >= 0), last);
+    }
+}
+
+#[test]
+fn a_topic_whose_checkpoint_is_at_a_lost_entry_saves_another_one() {
+    for lost in [2..3, 0..3] {
+        let mut broker = fixture();
+        broker.set_policies(|policies| policies.retention = Some(Retention::new(-1, -1)));
+        open_as(&mut broker, Credentials::default());
+        (0..3).for_each(|first| _ = send_kafka(&mut broker, 7, first));
+        let ledger = last_ledger(&mut broker);
+        broker.topic_op(TopicOp::Unload);
+        lose(&mut broker, ledger, lost);
+        salvage(&mut broker, SalvageOp::Accept);
+        broker.topic_op(TopicOp::Stats);
+        broker.set_policies(|policies| policies.deduplication_snapshot_interval_s = Some(1));
+        broker.advance(60 * SECOND);
+
+        broker.restart();
+        open_as(&mut broker, Credentials::default());
+        assert_eq!(send_kafka(&mut broker, 7, 3), 1 << 32);
     }
 }
 

@@ -124,7 +124,10 @@ impl ManagedLedger {
     /// and knows what it has seen.
     pub fn checkpoint(&mut self, now: Now, checkpoint: Checkpoint, ctx: u64, fx: &mut Fx) {
         assert!(checkpoint.bytes.len() <= CHECKPOINT_BYTES_MAX, "a checkpoint of {} bytes", checkpoint.bytes.len());
-        assert!(checkpoint.position <= self.chain.last_confirmed(), "a checkpoint at {}", checkpoint.position);
+        // The last checkpoint may be at an entry that was lost since.
+        let saved = self.cursors.log.checkpoint().map_or(Position::EARLIEST, |saved| saved.position);
+        let confirmed = self.chain.last_confirmed().max(saved);
+        assert!(checkpoint.position <= confirmed, "a checkpoint at {}", checkpoint.position);
         if self.is_open() {
             self.cursors.log.save_checkpoint(checkpoint, Waiter::Checkpoint(ctx));
             self.settle(now, fx);
