@@ -1,12 +1,14 @@
 //! Tests of what goes on while the object store is down.
 
 use super::kafka_produce;
+use super::lost_data::{last_ledger, lose, salvage};
 use super::offload_policies::{add_clusters, counts, set_namespace, with_store};
 use super::txn_fixture::{Txn, consume, enable, received, restart};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{SMALL_LEDGERS, TestBroker};
 use api::admin_command::{AdminReply, TopicOp};
 use api::io::BrokerInput;
+use api::log_command::SalvageOp;
 use context::BrokerOptions;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -271,4 +273,20 @@ fn a_replication_backlog_that_cannot_be_read_has_an_age() {
     let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
     let west = &stats.replication["west"];
     assert_eq!((west.replication_backlog, west.replication_delay_in_seconds), (10, 130));
+}
+
+#[test]
+fn the_last_message_id_names_a_released_entry_if_all_later_ones_are_lost() {
+    let mut broker = fixture();
+    consume(&mut broker, 2, SubType::Shared);
+    broker.close(2);
+    publish_history(&mut broker);
+    broker.advance(120 * SECOND);
+    let ledger = last_ledger(&mut broker);
+    broker.topic_op(TopicOp::Unload);
+    lose(&mut broker, ledger, 0..1);
+    salvage(&mut broker, SalvageOp::Accept);
+
+    let Some(AdminReply::MessageId(id)) = broker.topic_op(TopicOp::LastMessageId).pop() else { panic!() };
+    assert_eq!(id.position.entry.0, 2, "{id:?}");
 }

@@ -53,7 +53,12 @@ impl TopicLog {
     /// The last entry that is neither open nor aborted, with its batch index if that is known.
     fn last_committed(&self) -> Option<(Position, Option<i32>)> {
         let newest = self.state.last.map(|last| (last.position, last.batch_index));
-        let Some(txns) = self.txns.as_used() else { return newest.map(|(position, index)| (position, Some(index))) };
+        let Some(txns) = self.txns.as_used() else {
+            // If all later entries are lost, the last one may be only in the object store, which the replay does not read.
+            let chain = self.ledger.chain();
+            let unread = Some((chain.last_confirmed(), None)).filter(|(last, _)| chain.contains(*last));
+            return newest.map(|(position, index)| (position, Some(index))).or(unread);
+        };
         let position = txns.last_visible(self.ledger.chain())?;
         let known = newest.into_iter().chain(txns.last_batch_index).find(|(own, _)| *own == position);
         Some((position, known.map(|(_, index)| index)))
