@@ -34,7 +34,10 @@ const OUTPUT: &str = "persistent://acme/orders/output";
 
 /// East is the primary, with a producer on connection 1.
 fn copied(set: impl Fn(&mut Policies)) -> Regions {
-    let mut regions = primary::regions();
+    protect(primary::regions(), set)
+}
+
+fn protect(mut regions: Regions, set: impl Fn(&mut Policies)) -> Regions {
     for broker in &mut regions.brokers {
         broker.set_policies(|policies| {
             policies.replication_clusters = [region(EAST), region(WEST)].into();
@@ -531,6 +534,29 @@ fn a_standby_that_hears_of_a_compaction_and_its_trim_at_once_keeps_the_values_un
     regions.brokers[EAST].topic_op(TopicOp::DeleteSubscription { name, force: Force::No });
     run(&mut regions, 10);
     assert_eq!(log(&regions, WEST).compacted().horizon(), None);
+}
+
+#[test]
+fn a_copy_that_has_only_the_compacted_log_finds_its_keys() {
+    let mut regions = primary::regions();
+    regions.brokers[EAST].set_policies(|policies| policies.replication_clusters = [region(EAST)].into());
+    connect_producer(&mut regions, EAST);
+    let metadata = MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() };
+    regions.brokers[EAST].send(1, 0, metadata, b"v");
+    regions.brokers[EAST].topic_op(TopicOp::Compact);
+    for _ in 0..2 {
+        run(&mut regions, 2);
+        regions.brokers.iter_mut().for_each(|broker| broker.advance(std::time::Duration::from_secs(3_600)));
+    }
+    assert_eq!(positions(&regions, EAST), []);
+
+    let mut regions = protect(regions, |_| ());
+    run(&mut regions, 10);
+    switch_over(&mut regions, EAST);
+    regions.brokers[WEST].replies();
+    let replies = regions.brokers[WEST].topic_op(TopicOp::GetKey { key: b"k".to_vec() });
+    let [AdminReply::Key(Some(found))] = &replies[..] else { panic!("{replies:?}") };
+    assert_eq!(found.payload.as_deref(), Some(&b"v"[..]));
 }
 
 #[test]

@@ -229,8 +229,10 @@ impl Index {
         let last = self.coverage.last;
         let lag = lag_bytes(self.coverage.last, io);
         let is_selecting = matches!(self.selection, Some(Selection::Requested { target, .. }) if last < target);
+        // A copy may have received the compacted log, and no entry.
+        let end = io.host.stable().max(io.horizon().unwrap_or(Position::EARLIEST));
         (is_selecting || last < demand.position || (demand.follows_tail && lag >= TAIL_BYTES))
-            && last < io.host.stable()
+            && last < end
             && self.memtable_bytes() < 2 * demand.memtable_bytes // I3
             && io.is_due(self.scan_retry_at)
             && (lag <= SCAN_BYTES || !io.is_throttled())
