@@ -110,7 +110,8 @@ impl Write for EventWriter {
     }
 }
 
-/// Like the default panic hook, but never blocks on a reader, since the process is about to exit.
+/// Logs the panic without blocking on a reader, and aborts. In a build that unwinds, the node would otherwise keep its topics
+/// and its vote without the thread that serves them.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = std::thread::current();
     let thread = thread.name().unwrap_or("?");
@@ -124,10 +125,12 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
         line(&format!("thread '{thread}' panicked at {place}:\n{words}{trace}"));
     }
     flush();
+    std::process::abort();
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::process::ExitStatusExt;
     use std::process::Command;
 
     /// Set in the process that is to panic.
@@ -153,6 +156,7 @@ mod tests {
             let stderr = String::from_utf8(ended.stderr).unwrap();
             let wanted = ["panicked", "no way on", "logging.rs:"];
             assert!(wanted.iter().all(|words| stderr.contains(words)), "{filter}: {stderr}");
+            assert_eq!(ended.status.signal(), Some(6), "SIGABRT");
         }
     }
 }
