@@ -41,6 +41,8 @@ pub enum StopObstacle {
          `meridian doctor --running` reports a node that is down or full"
     )]
     TooFewReplicas { ledger: LedgerId, remaining: u32, needed: u32 },
+    #[error("no other node could serve its topics: start another broker")]
+    LastBroker,
     #[error("the replicas of ledger {0} are being checked after a crash")]
     Unchecked(LedgerId),
 }

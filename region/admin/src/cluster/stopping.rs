@@ -51,6 +51,10 @@ pub(crate) fn can_stop(context: &Context<'_>, call: Call) -> Next {
     }
 
     let check = begin_check(core, view, node).map_err(|obstacle| refusal(node, &obstacle))?;
+    // A node's own stop does not wait for this (I2), because the region cannot know whether another broker will come.
+    if view.open_brokers().eq([node]) {
+        return Err(refusal(node, &StopObstacle::LastBroker));
+    }
     check_ledgers(node, check, move |_| Ok(Step::Reply(json(&object!({ "node": node.0, "canStop": true })))))
 }
 

@@ -5,7 +5,7 @@ use crate::Method::Get;
 use crate::StopKind;
 use base::{EntryId, LedgerId, NodeId};
 use ledger::{LedgerMetadata, LedgerState, ReplicationConfig};
-use membership::{AliveRecord, NodeRecord};
+use membership::{AliveRecord, NodeRecord, NodeRole};
 use meta_api::{MetaRequest, Write};
 use std::time::Duration;
 use tenancy::keys;
@@ -58,6 +58,18 @@ fn can_stop_names_a_missing_majority_and_a_ledger_with_too_few_replicas() {
     assert!(status == 412 && reason.contains("no majority"), "{status} {reason}");
     assert_eq!(fixture.rejected(Get, &can_stop(4), "").0, 404);
     assert_eq!(Fixture::seeded().rejected(Get, &can_stop(1), "").0, 412);
+}
+
+#[test]
+fn can_stop_refuses_for_the_only_node_that_serves_topics() {
+    let mut fixture = Fixture::of_nodes(3);
+    for node in [2, 3].map(NodeId) {
+        let record = NodeRecord { role: NodeRole::Storage, ..own_record(&fixture).clone() };
+        fixture.put(keys::node_key(node), record.encode());
+    }
+    let (status, reason) = fixture.rejected(Get, &can_stop(1), "");
+    assert!(status == 412 && reason.contains("another broker"), "{status} {reason}");
+    assert_eq!(fixture.get(&can_stop(2))["canStop"], true);
 }
 
 #[test]
