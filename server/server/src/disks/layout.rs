@@ -3,7 +3,7 @@
 //! One write of the manifest commits a change. Before it, only directories that the manifest does not name are written to.
 
 use super::manifest::{DiskState, LABEL_FILE, MANIFEST_FILE, Manifest, Role};
-use super::plan::{Plan, Refusal, Refused, check_labels, plan};
+use super::plan::{Plan, Refusal, Refused, check_labels, plan, replaced_volumes};
 use super::survey::{Survey, data_files};
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
@@ -17,6 +17,9 @@ use std::path::Path;
 
 /// Versions that do not read `format.json` try to unlink this directory as a temporary file, and then refuse to start.
 const OLD_VERSION_GUARD: &str = "log/new-layout";
+
+const POD_REMEDY: &str = ". If one of this pod's volumes is lost, delete its other claims and the pod too: it then replaces \
+     its predecessor";
 
 /// The checked directories of a node.
 #[derive(Debug)]
@@ -36,7 +39,11 @@ impl Layout {
     /// # Errors
     /// [`BootError::Config`], which names the directory, the rule and the remedy.
     pub(crate) fn check(config: &ServerConfig) -> Result<Self, BootError> {
-        let refuse = |(path, refusal): Refused| ConfigError::new(&path.display().to_string(), refusal.to_string());
+        let is_pod_of_cluster = config.node.kubernetes_dir.is_some() && config.node.is_multi_node();
+        let refuse = |(path, refusal): Refused| {
+            let remedy = if is_pod_of_cluster && refusal.has_lost_metadata() { POD_REMEDY } else { "" };
+            ConfigError::new(&path.display().to_string(), format!("{refusal}{remedy}"))
+        };
         let stored = Manifest::load(&config.data).map_err(io_error(format!("read {MANIFEST_FILE}")))?;
         let found = Survey::take(config);
         let is_default = found.configured.len() == 2 && found.configured.iter().all(|dir| found.is_default(dir));
@@ -52,7 +59,11 @@ impl Layout {
         if let Some((inner, outer)) = found.overlap() {
             return Err(refuse((inner.to_owned(), Refusal::Overlap(outer.to_owned()))).into());
         }
-        let plan = plan(&old, &found, &config.storage.lost_disks, new_id).map_err(refuse)?;
+        let mut lost = config.storage.lost_disks.clone();
+        if is_pod_of_cluster {
+            lost.extend(replaced_volumes(&old, &found));
+        }
+        let plan = plan(&old, &found, &lost, new_id).map_err(refuse)?;
         Ok(Self { found, old, plan: Some(plan) })
     }
 

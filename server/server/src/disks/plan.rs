@@ -1,7 +1,8 @@
 //! Decides, without I/O, whether a node may start on the directories that it finds, and as which disks it uses them.
 //!
 //! **Invariants**
-//! - I1  a node starts without an active disk, or with an old copy of one, only if the operator has named it as lost.
+//! - I1  a node starts without an active disk, or with an old copy of one, only if the operator has named it as lost, or
+//!   Kubernetes has replaced its volume.
 //! - I2  data of another node, or of an unknown one, is never used.
 
 use super::manifest::{Disk, DiskState, Manifest, Role};
@@ -65,6 +66,13 @@ pub(super) enum Refusal {
     Unreadable(String),
 }
 
+impl Refusal {
+    /// Whether only an empty node can take this one's place.
+    pub(super) fn has_lost_metadata(&self) -> bool {
+        matches!(self, Self::MetadataMissing | Self::OldMetadata | Self::Foreign(_))
+    }
+}
+
 /// A directory and what is wrong with it.
 pub(super) type Refused = (PathBuf, Refusal);
 
@@ -117,6 +125,17 @@ pub(super) fn plan(
     let has_loss = old.has_loss || given_up.iter().any(|disk| disk.state == DiskState::Active);
     let manifest = Manifest { owner: old.owner.clone(), disks, has_loss };
     Ok(Plan { manifest, move_from: moves.then(|| source.path.clone()) })
+}
+
+/// The ids of the log disks in whose place an empty directory is. Kubernetes starts no pod without its volumes, so there such a
+/// directory is a new volume, and never a bare mount point.
+pub(super) fn replaced_volumes(old: &Manifest, found: &Survey) -> Vec<String> {
+    let is_empty = |dir: &Directory| dir.label.is_none() && !dir.has_data && dir.error.is_none();
+    let is_replaced = |disk: &&Disk| {
+        let is_absent = !found.configured.iter().any(|dir| dir.has_id(&disk.id));
+        is_absent && found.configured.iter().any(|dir| dir.path == disk.path && is_empty(dir))
+    };
+    old.disks.iter().filter(|disk| disk.role == Role::Log).filter(is_replaced).map(|disk| disk.id.clone()).collect()
 }
 
 fn missing_log(disk: &Disk, found: &Survey) -> Refusal {

@@ -219,3 +219,18 @@ fn an_interrupted_move_of_the_metadata_log_is_repeated() {
         host.refuses(&["data/log", "b"], "the metadata log was here");
     }
 }
+
+#[test]
+fn i1_a_pod_of_a_cluster_takes_an_empty_volume_for_a_lost_disk() {
+    let mut host = Host::with_two_disks();
+    host.config.node.kubernetes_dir = Some(host.path("kubernetes"));
+    host.rename("b", "deleted");
+    host.refuses(&["data/log", "b"], "--lost-disk");
+
+    host.config.node.join = vec!["other:6655".to_owned()];
+    host.refuses(&["data/log"], "--lost-disk");
+    assert_eq!(host.start(&["data/log", "b"]), Ok(true));
+
+    host.rename("data", "deleted-too");
+    host.refuses(&["data/log", "b"], "delete its other claims");
+}
