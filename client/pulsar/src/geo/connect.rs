@@ -187,7 +187,11 @@ impl Side {
         if before.as_ref() == Some(&after) {
             return Ok(None);
         }
-        register(&self.http, region, cluster, Some(&json!(after))).await?;
+        if let Err(failure) = register(&self.http, region, cluster, Some(&json!(after))).await {
+            // The same command may be running in the other region too.
+            let is_stored = read_record(&self.http, cluster).await.is_ok_and(|stored| stored == after);
+            return if is_stored { Ok(None) } else { Err(failure) };
+        }
         Ok(Some(RecordChange { region: region.clone(), cluster: cluster.clone(), before, after }))
     }
 

@@ -7,9 +7,12 @@ use crate::log::TopicLog;
 use crate::publishing::queue::PublishQueue;
 use crate::replication::links::OutLink;
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
-use base::{Now, RegionName};
+use base::{Now, Position, RegionName};
 use link::{LinkHealth, LinkLag, LinkPhase, LinkSender};
 use parity::{Lag, TopicLink};
+
+/// A recorded loss skips nearly 2³² offsets.
+const LOSS_GAP_MIN: u64 = 1 << 31;
 
 /// The replication lag of each remote region.
 pub(crate) fn lags(now: Now, path: &DataPath) -> Vec<TopicLink> {
@@ -34,7 +37,8 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     };
     let Some(sender) = &link.sender else {
         // Unless the link is suspended, its cursor is being created and everything is still to be sent.
-        let messages = if log.chain().entries() > 0 { without_gaps(log.state().next_index, log) } else { 0 };
+        let messages =
+            if log.chain().entries() > 0 { without_gaps(log.state().next_index, Position::EARLIEST, log) } else { 0 };
         let lag = Lag { messages, bytes: log.chain().bytes(), age_ms: 0 };
         return if link.is_suspended { status } else { TopicLink { lag, ..status } };
     };
@@ -59,7 +63,7 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
 /// as the end of its ledger.
 fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
     let mut lag = sender.lag(now);
-    lag.messages = without_gaps(lag.messages, log);
+    lag.messages = without_gaps(lag.messages, sender.resume().mark_delete, log);
     if lag.messages > 0 && sender.waiting_since_ms().is_none() {
         let chain = log.chain();
         let ledger = chain.ledgers_from(chain.next(sender.resume().mark_delete).ledger).next();
@@ -68,10 +72,14 @@ fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
     lag
 }
 
-/// The messages among the log's last offsets.
-fn without_gaps(offsets: u64, log: &TopicLog) -> u64 {
+/// The messages among the log's last offsets, which are those of the entries after `done`.
+fn without_gaps(offsets: u64, done: Position, log: &TopicLog) -> u64 {
     let end = log.state().next_index;
-    offsets - subscription::log_start::skipped_within(&(end.saturating_sub(offsets)..end), log.ledger())
+    let skipped = subscription::log_start::skipped_within(&(end.saturating_sub(offsets)..end), log.ledger());
+    let messages = offsets - skipped;
+    // The size of the gap after a recorded loss is not stored, so a batch then counts as one message.
+    let spans_loss = messages >= LOSS_GAP_MIN && !log.ledger().store().record().losses().is_empty();
+    if spans_loss { log.chain().entries_after(done) } else { messages }
 }
 
 /// A link's state in the format of Pulsar's replicator stats.
