@@ -76,7 +76,8 @@ impl Routing<'_> {
             ),
             Self::Emptied => format!(
                 "this region has started on old or empty disks, and namespace {namespace} was protected, so another region has its data: \
-                 connect to that one. To use the namespace here without that data, run `meridian geo start-fresh`"
+                 connect to that one, after `meridian geo failover --accept-loss` if it is not the primary yet. To use the \
+                 namespace here without that data, run `meridian geo start-fresh`"
             ),
         }
     }

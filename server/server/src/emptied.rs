@@ -120,7 +120,8 @@ fn report(emptied: &BTreeSet<NamespaceName>) {
     tracing::error!(
         namespaces = emptied.len(),
         "this region has started on old or empty disks, and does not serve the protected namespaces that it had, such as {first}: other \
-         regions have their data. Connect it to them and to the witnesses, or run `meridian geo start-fresh` to use them without that data"
+         regions have their data. Connect it to them and to the witnesses; if it was the primary and no standby is elected, \
+         run `meridian geo failover --accept-loss`. `meridian geo start-fresh` uses them without that data instead"
     );
 }
 

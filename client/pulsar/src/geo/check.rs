@@ -138,6 +138,12 @@ async fn compare(
     sources: &[&RegionName],
     to: &RegionName,
 ) -> Result<Vec<Verdict>, MoveBlocker> {
+    // A primary that does not respond is no obstacle to itself, and one of an older version has no check.
+    if record.home.as_ref() == Some(to)
+        && readiness(topology, namespace, to).await.is_ok_and(|own| own.inventory.namespace.is_emptied)
+    {
+        return Err(MoveBlocker::PrimaryEmptied { primary: to.clone() });
+    }
     let mut all = Vec::new();
     for source in sources {
         let (mut source, target) =

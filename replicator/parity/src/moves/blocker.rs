@@ -21,6 +21,8 @@ pub enum MoveBlocker {
     ConcurrentMove { by: String, ago_ms: u64, primary: Option<RegionName>, to: Option<RegionName> },
     /// The old primary is still reachable.
     PrimaryAlive { primary: RegionName, to: RegionName, backlog: Backlog },
+    /// The primary has lost its data, and serves nothing.
+    PrimaryEmptied { primary: RegionName },
     /// Another region has more of its entries than the target region.
     Behind { to: RegionName, other: RegionName, topics: u64, first: String },
     /// Messages were delivered and are not acknowledged.
@@ -66,8 +68,11 @@ impl MoveBlocker {
             Self::ConcurrentMove { by, .. } => format!("coordinate with {by}, then run this again"),
             Self::PrimaryAlive { primary, .. } => format!(
                 "use `meridian geo switchover`, which loses nothing; if {primary} must be abandoned although it \
-                 responds, add --accept-loss"
+                 responds, or has started on old or empty disks, add --accept-loss"
             ),
+            Self::PrimaryEmptied { .. } => {
+                "unless a standby is elected, run `meridian geo failover --to STANDBY --accept-loss`".to_owned()
+            }
             Self::Behind { other, .. } => format!(
                 "take over in {other}, or wait until it has sent the rest; --accept-loss proceeds without those \
                  messages until they arrive"
@@ -119,6 +124,9 @@ impl fmt::Display for MoveBlocker {
                     Some(to) => write!(f, "{by} began to move it from {} to {to} {ago} ago", name(primary)),
                     None => write!(f, "{by} has moved it to {} {ago} ago", name(primary)),
                 }
+            }
+            Self::PrimaryEmptied { primary } => {
+                write!(f, "its primary region {primary} has started on old or empty disks, and does not serve it")
             }
             Self::PrimaryAlive { primary, to, backlog } => {
                 write!(f, "its primary region {primary} is still reachable")?;

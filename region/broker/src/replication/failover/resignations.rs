@@ -1,18 +1,19 @@
-//! A primary that has lost its data, or cannot store messages, asks the voters to elect a standby (ADR 0065, section 8).
+//! A primary that has lost its data, has no broker, or cannot store messages, asks the voters to elect a standby (ADR 0065, section 8).
 //!
 //! It cannot just stop renewing, because a voter still hears the renewals of its other namespaces. A resignation lapses unless it is
 //! repeated, and the election begins after a whole time-out. It needs no write here, and the primary keeps its lease until the vote.
 //!
 //! **Invariants**
-//! - I1  a primary that has its data resigns only while a standby is ready, and has all of that data. Otherwise it goes on serving reads.
+//! - I1  a primary that can serve reads resigns only while a standby is ready, and has all of its data.
 //!
-//! **Tests**  `topic_tests/auto_failover/resignations.rs`.
+//! **Tests**  `topic_tests/auto_failover/resignations.rs`; `chaos/live/python/operations/lost_brokers.py`.
 
 use super::FailoverEnv;
 use super::transport::Transport;
 use crate::broker_message::failover::Body;
 use crate::replication::barriers::CatchUp;
 use base::{NamespaceName, RegionName};
+use context::BrokerContext;
 use lease::Holder;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::StorageClass;
@@ -21,6 +22,7 @@ use tenancy::StorageClass;
 pub(super) struct Resignations {
     /// The namespaces that cannot store, and whose resignation the log has reported.
     reported: BTreeSet<NamespaceName>,
+    has_reported_brokers: bool,
 }
 
 impl Resignations {
@@ -40,6 +42,14 @@ impl Resignations {
         }
 
         let mut resigned: BTreeSet<_> = env.core.emptied.iter().filter(|_| env.core.is_gateway).collect();
+        let unserved = namespaces_without_broker(holder, env.core);
+        if !unserved.is_empty() && !self.has_reported_brokers {
+            let text = "this region has no broker: if that lasts for the time-out of an automatic failover, a standby takes over";
+            env.out.alarm(text.to_owned());
+        }
+        self.has_reported_brokers = !unserved.is_empty();
+        resigned.extend(unserved);
+
         for CatchUp { namespace, region, .. } in passed {
             // I1
             if !ready.contains(&(namespace, region.clone())) {
@@ -64,6 +74,16 @@ impl Resignations {
             transport.send(voter, Body::Resignation(namespaces));
         }
     }
+}
+
+/// Storage nodes renew the leases, also while no client is served. Without a broker, no barrier can tell what a standby has, so the
+/// region counts as lost.
+fn namespaces_without_broker<'a>(holder: &'a Holder, core: &BrokerContext) -> Vec<&'a NamespaceName> {
+    let Some(view) = core.cluster.view().filter(|_| core.is_gateway) else { return Vec::new() };
+    if view.live_nodes().chain([view.me()]).any(|node| view.role(node).serves()) {
+        return Vec::new();
+    }
+    holder.claims().map(|(namespace, _)| namespace).filter(|namespace| core.log_copies(namespace).is_some()).collect()
 }
 
 /// The gateway reports the region's full disks, and each shard its own topics that wait for the object store.

@@ -61,7 +61,8 @@ impl Candidate {
             return Some(obstacle(Severity::Notice, "it is no voter", remedy));
         }
 
-        let catch_up = "it becomes eligible when it has caught up; `meridian geo status` names the topics that lag or have diverged";
+        let catch_up = "it becomes eligible when it has caught up. `meridian geo status` names the topics that lag, and \
+                        `meridian geo check` those that need a repair";
         if let Some(Standby::Barred { reason }) = &self.state {
             return Some(obstacle(Severity::Outage, reason, catch_up));
         }
