@@ -10,6 +10,11 @@ use serde_json::Value;
 
 /// The text names at most this many topics.
 const TOPICS_SHOWN: usize = 20;
+const OBJECT_STORE_WARNING: &str = "The object store is not checked. If the lost nodes ran on for longer than [offload] \
+     keep_deleted_seconds after that time, they have deleted objects that the survivors refer to. Those topics then lose \
+     older messages too, and need `topics recover`; `meridian restore --from-offload` may keep more.";
+const STANDBY_WARNING: &str = "The region has protected namespaces. If a standby has messages that the survivors lack, this \
+     region does not serve that namespace, and `meridian geo failover --accept-loss` must move it to the standby.";
 
 pub(super) async fn recover(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     let preview = api.get(&request.path).await?;
@@ -30,7 +35,7 @@ pub(super) async fn recover(api: &Api, request: &Request, form: OutputFormat) ->
     let survivors: Vec<String> = items(&preview["survivors"]).map(|node| node["id"].to_string()).collect();
     let path = format!("{}?survivors={}", request.path, survivors.join(","));
     let report = api.send(&Request::new("POST", path, None)).await?;
-    if form == OutputFormat::Table { show::lines(&next_steps(survivors.len())) } else { show::print(&report, form) }
+    if form == OutputFormat::Table { show::lines(&next_steps(&report)) } else { show::print(&report, form) }
 }
 
 fn describe(report: &Value) -> Vec<String> {
@@ -52,7 +57,17 @@ fn describe(report: &Value) -> Vec<String> {
     if let Some(more) = affected.checked_sub(TOPICS_SHOWN as u64).filter(|more| *more > 0) {
         lines.push(format!("{more} more topics are affected; `--dry-run -o json` lists up to 1,000."));
     }
+    if report["usesObjectStore"] == true {
+        lines.push(OBJECT_STORE_WARNING.to_owned());
+    }
+    if has_standbys(report) {
+        lines.push(STANDBY_WARNING.to_owned());
+    }
     lines
+}
+
+fn has_standbys(report: &Value) -> bool {
+    report["protectedNamespaces"].as_u64().is_some_and(|count| count > 0)
 }
 
 fn describe_topic(loss: &Value) -> String {
@@ -71,10 +86,13 @@ fn describe_topic(loss: &Value) -> String {
     format!("{} {}", scalar(&loss["topic"]), parts.join(", and "))
 }
 
-fn next_steps(survivors: usize) -> Vec<String> {
+fn next_steps(report: &Value) -> Vec<String> {
     let mut lines = vec!["The region is recovered. Start each lost node again on an empty data directory.".to_owned()];
-    if survivors == 1 {
+    if items(&report["survivors"]).count() == 1 {
         lines.push("Topics that need two replicas are served once a second node has joined.".to_owned());
+    }
+    if has_standbys(report) {
+        lines.push("Then run `meridian doctor --running`: it says whether a namespace needs a failover.".to_owned());
     }
     lines
 }

@@ -6,6 +6,9 @@ use serde_json::Value;
 const HEADERS: [&str; 11] =
     ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version", "role", "note"];
 
+const ISOLATED_NOTE: &str = "This node does not reach the majority of its region, so the states above are out of date. \
+     `meridian doctor --running` shows which nodes respond.";
+
 pub(super) fn table(status: &Value) -> Vec<String> {
     let mut lines = vec![HEADERS.map(str::to_owned)];
     for node in items(&status["nodes"]) {
@@ -24,7 +27,11 @@ pub(super) fn table(status: &Value) -> Vec<String> {
         cells.map(|(_, cell)| cell).collect::<Vec<_>>()
     };
     let lines: Vec<Vec<String>> = lines.into_iter().map(shown_cells).collect();
-    super::show::columns(&lines)
+    let mut table = super::show::columns(&lines);
+    if status["isolated"] == true {
+        table.push(ISOLATED_NOTE.to_owned());
+    }
+    table
 }
 
 /// What the state does not show. `meridian doctor` gives the reasons.

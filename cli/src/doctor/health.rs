@@ -141,7 +141,11 @@ fn readiness(node: &str, member: &Member) -> Option<Finding> {
     }
     if member.awaits_stop {
         let cause = format!("{node} was asked to stop, and waits until the region can do without it");
-        let remedy = format!("`meridian admin cluster can-stop {}` shows the reason", member.id);
+        let remedy = format!(
+            "`meridian admin cluster can-stop {}` shows why it cannot restart. If it was scaled away, its log shows why it \
+             cannot leave",
+            member.id
+        );
         return Some(Warning.of("nodes", cause).remedy(remedy));
     }
     let reason = member.not_ready.as_ref()?;
@@ -306,7 +310,8 @@ fn emptied(facts: &Facts) -> Option<Finding> {
         "this region has started on old or empty disks, and does not serve {}",
         pluralize(count, "protected namespace")
     );
-    let remedy = "connect it to its peers, and `meridian geo check` shows what it still needs; run `meridian geo start-fresh` only if no \
+    let remedy = "connect it to its peers. If it was their primary and no standby is elected, run `meridian geo failover \
+                  --accept-loss`. `meridian geo check` shows what it still needs. Run `meridian geo start-fresh` only if no \
                   other region has the data";
     Some(Problem.of("failover", cause).remedy(remedy))
 }

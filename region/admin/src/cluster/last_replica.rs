@@ -38,7 +38,9 @@ pub(crate) fn require_other_bookies(context: &Context<'_>, node: NodeId, wanted:
     if others as u64 >= u64::from(wanted) {
         return Ok(());
     }
-    let rule = format!("ledgers need {wanted} storage nodes, and {others} others take entries; add one first");
+    let rule = format!(
+        "ledgers need {wanted} storage nodes, and {others} others take entries; add one first, or scale up again"
+    );
     Err(ApiError::new(412, format!("node {node} cannot be drained: {rule}")))
 }
 

@@ -40,7 +40,11 @@ pub(crate) fn status(context: &Context<'_>, call: Call) -> Next {
         .nodes()
         .map(|(node, record, _)| describe(core, listener, node, record, view.alive(node).is_some(), bundles(node)))
         .collect();
-    Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": nodes }))))
+    let mut status = object!({ "region": core.options.region_name, "nodes": nodes });
+    if view.is_isolated() {
+        status["isolated"] = true.into();
+    }
+    Ok(Step::Reply(json(&status)))
 }
 
 fn describe(

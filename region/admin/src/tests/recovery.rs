@@ -6,7 +6,8 @@ use crate::{RECOVERY_PATH, RecoveryPlan};
 use base::{EntryId, LedgerId, NodeId};
 use ledger::{LedgerMetadata, ReplicationConfig};
 use membership::RecoveryRecord;
-use meta_api::MetaResponse;
+use meta_api::{MetaRequest, MetaResponse, MetaState, Write};
+use offload::{OwnerStamp, StampValue};
 use std::collections::BTreeSet;
 use tenancy::keys;
 
@@ -74,4 +75,19 @@ fn only_a_super_user_recovers_and_must_name_the_survivors() {
     fixture.set_role(Some("stranger"));
     assert_eq!(fixture.rejected(Get, RECOVERY_PATH, "").0, 401);
     assert_eq!(fixture.rejected(Post, &format!("{RECOVERY_PATH}?survivors=1"), "").0, 401);
+}
+
+#[test]
+fn the_owner_stamp_passes_what_the_lost_nodes_may_have_written() {
+    let stamp = OwnerStamp { bucket: "b".to_owned(), directory: "d".to_owned(), id: 1, value: StampValue::Count(5) };
+    let mut metadata = MetaState::default();
+    let value = serde_json::to_vec(&stamp).unwrap().into();
+    let writes = vec![Write::Put { key: offload::keys::OWNER.to_owned(), value }];
+    metadata.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+
+    for request in RecoveryPlan::new(&metadata, &BTreeSet::new(), 9_000).requests {
+        metadata.apply(&request);
+    }
+    let raised: OwnerStamp = serde_json::from_slice(&metadata.get(offload::keys::OWNER).unwrap().value).unwrap();
+    assert_eq!(raised, OwnerStamp { value: StampValue::Count(9_000), ..stamp });
 }

@@ -14,6 +14,7 @@ use context::ledger_counter;
 use ledger::{LedgerMetadata, UnderReplication, VACANT};
 use membership::{NodeRecord, RecoveryRecord};
 use meta_api::{MetaRequest, MetaState, WRITES_MAX, Write};
+use offload::OwnerStamp;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::{self, Key};
 
@@ -46,6 +47,7 @@ impl RecoveryPlan {
         }
 
         let mut membership = skip_ids(metadata, survivors, wall_ms);
+        membership.extend(raise_owner_stamp(metadata, wall_ms));
         membership.extend(keep_only(&nodes, survivors));
         let batches = marks.chunks(WRITES_MAX).chain(membership.chunks(WRITES_MAX)); // I4
         let requests = batches.map(|writes| MetaRequest::Txn { compare: Vec::new(), writes: writes.to_vec() });
@@ -99,6 +101,13 @@ fn skip_ids(metadata: &MetaState, survivors: &BTreeSet<NodeId>, wall_ms: u64) ->
         put(keys::NODE_COUNTER.to_owned(), &last_former_node.0),
         put(keys::RECOVERY.to_owned(), &RecoveryRecord { survivors: survivors.clone(), last_former_node }),
     ]
+}
+
+/// The lost nodes may have raised the stamp in the object store. The region would take them for a second copy of itself, and stop
+/// deleting objects. If they still run, they raise it again, and that is detected.
+fn raise_owner_stamp(metadata: &MetaState, wall_ms: u64) -> Option<Write> {
+    let stamp: OwnerStamp = serde_json::from_slice(&metadata.get(offload::keys::OWNER)?.value).ok()?;
+    Some(put(offload::keys::OWNER.to_owned(), &OwnerStamp { value: stamp.value.raised(wall_ms), ..stamp }))
 }
 
 fn keep_only(nodes: &BTreeMap<NodeId, NodeRecord>, survivors: &BTreeSet<NodeId>) -> Vec<Write> {

@@ -5,10 +5,12 @@ use managed::{ManagedRecord, read_page};
 use membership::NodeRecord;
 use meta_api::MetaState;
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::PrimaryRecord;
 use tenancy::keys::{self, Key};
 
-/// The report names at most this many topics, those with the most lost entries first.
+/// The report names at most this many topics, those with the worst losses first.
 const TOPICS_MAX: usize = 1000;
 
 /// What one ledger loses.
@@ -34,6 +36,12 @@ pub struct RecoveryReport {
     /// The number of topics that lose or may lose something.
     pub affected_topics: usize,
     pub topics: Vec<TopicLoss>,
+    /// The number of protected namespaces. A standby may have what the survivors lack.
+    #[serde(default)]
+    pub protected_namespaces: usize,
+    /// Whether topics have messages in the object store. The lost nodes may have deleted objects that this metadata refers to.
+    #[serde(default)]
+    pub uses_object_store: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,9 +81,22 @@ impl RecoveryReport {
         let mut topics: Vec<TopicLoss> =
             logs.filter_map(|(key, stored)| topic_loss(metadata, key, &stored.value, losses)).collect();
         let affected_topics = topics.len();
-        topics.sort_by_key(|topic| std::cmp::Reverse(topic.lost_entries));
+        topics.sort_by_key(|topic| Reverse((topic.lost_entries, topic.loses_state, topic.may_lose_latest)));
         topics.truncate(TOPICS_MAX);
-        Self { recovered: false, survivors, lost_nodes, last_contact_ms: None, affected_topics, topics }
+
+        let primaries = metadata.iter_prefix(keys::PRIMARIES);
+        let primaries = primaries.filter_map(|(_, stored)| serde_json::from_slice::<PrimaryRecord>(&stored.value).ok());
+        let has_keys = |prefix| metadata.iter_prefix(prefix).next().is_some();
+        Self {
+            recovered: false,
+            survivors,
+            lost_nodes,
+            last_contact_ms: None,
+            affected_topics,
+            topics,
+            protected_namespaces: primaries.filter(|record| record.protected).count(),
+            uses_object_store: has_keys(offload::keys::FENCES) || has_keys(offload::keys::LOCATIONS),
+        }
     }
 
     pub fn survivor_ids(&self) -> BTreeSet<NodeId> {
