@@ -15,7 +15,13 @@ from kubernetes.usage import Usage, excess, measure
 
 # Storage is freed in whole ledgers, and by default this light load would fill one in more than an hour.
 LEDGER_ENTRIES = 200
-SETTINGS = {"topics": {"ledger_max_entries": LEDGER_ENTRIES}, "offload": {"keep_deleted_seconds": 60}}
+# By default the caches are fractions of the host's memory, and filling them would look like a leak.
+CACHE_BYTES = 8 << 20
+SETTINGS = {
+    "topics": {"ledger_max_entries": LEDGER_ENTRIES},
+    "offload": {"keep_deleted_seconds": 60, "cache_memory_bytes": 2 * CACHE_BYTES},
+    "resources": {"entry_cache_bytes": CACHE_BYTES, "block_cache_bytes": CACHE_BYTES},
+}
 CLEANUP_TIMEOUT_S = 600
 FAULTS_IN_A_REGION: dict[str, Callable[[Release], None]] = {
     "upgrade": faults.upgrade_with_a_pod_down,
