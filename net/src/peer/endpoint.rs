@@ -101,6 +101,11 @@ impl PeerEndpoint {
         self.shared.inbound_peers()
     }
 
+    /// The advertised addresses of the members that have dialled this node since the last call, while it had no id.
+    pub fn take_early_dialers(&self) -> std::collections::BTreeSet<String> {
+        self.shared.take_early_dialers()
+    }
+
     /// Replaces the set of nodes and their `host:port`: dials new nodes, disconnects missing ones, and reconnects at once if an
     /// address changed. Skips this node itself. Accepts at most `nodes_max` nodes.
     pub fn set_nodes(&self, nodes: BTreeMap<NodeId, String>) {

@@ -90,7 +90,7 @@ async fn admit(
         Err(ReadError::Socket(error)) => return Err((explain(&error, shared), None)),
         Err(ReadError::Closed) => return Err(("the peer closed the connection during the handshake".to_owned(), None)),
     };
-    let checked = shared.validate_hello(&request.hello);
+    let checked = shared.validate_hello(&request.hello).inspect(|()| shared.record_dialer(&request.hello));
     match checked.and_then(|()| handshake::check_target(&shared.hello(), request.to)) {
         Ok(()) => Ok(Admitted { reader, request, from }),
         Err(reason) => Err((reason, Some(Box::new(reader)))),

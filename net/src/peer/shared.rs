@@ -7,7 +7,7 @@ use crate::peer::owner_thread::OwnerThread;
 use crate::peer::peer_state::PeerState;
 use crate::peer::{OpenError, handshake};
 use base::{NodeId, RegionName};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -37,6 +37,8 @@ pub(crate) struct Shared {
     events: Box<dyn Fn(PeerEvent) + Send + Sync>,
     expected: Mutex<BTreeMap<NodeId, u64>>,
     peers: Mutex<BTreeMap<NodeId, Arc<PeerState>>>,
+    /// The addresses of the members that have dialled this node before it had an id.
+    early_dialers: Mutex<BTreeSet<String>>,
     sessions: AtomicU64,
     rejection_log: Mutex<RejectionLog>,
 }
@@ -74,6 +76,7 @@ impl Shared {
             events,
             expected: Mutex::default(),
             peers: Mutex::default(),
+            early_dialers: Mutex::default(),
             sessions: AtomicU64::new(1),
             rejection_log: Mutex::default(),
             limits,
@@ -121,6 +124,20 @@ impl Shared {
     /// The nodes with an inbound session, and their advertised addresses.
     pub(crate) fn inbound_peers(&self) -> BTreeMap<NodeId, String> {
         lock(&self.peers).iter().filter_map(|(node, peer)| Some((*node, peer.inbound_address()?))).collect()
+    }
+
+    pub(crate) fn record_dialer(&self, dialer: &Hello) {
+        if self.hello().node.is_some() || dialer.node.is_none() {
+            return;
+        }
+        let mut dialers = lock(&self.early_dialers);
+        if dialers.len() < self.limits.nodes_max {
+            dialers.insert(dialer.address.clone());
+        }
+    }
+
+    pub(crate) fn take_early_dialers(&self) -> BTreeSet<String> {
+        std::mem::take(&mut lock(&self.early_dialers))
     }
 
     pub(crate) fn expect_cookie(&self, node: NodeId, cookie: u64) {

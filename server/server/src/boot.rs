@@ -19,6 +19,7 @@ use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::clock_sync::ClockSync;
+use crate::cluster::handler::ClusterHandler;
 use crate::cluster::stamps::Stamps;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, ServerConfig};
@@ -104,6 +105,7 @@ impl Server {
     pub fn start_with(mut config: ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         // 1. Configuration. These checks come before the data directory is created or changed.
         config.check()?;
+        crate::stateful_set::check_single_pod(&config.node)?;
         let secrets = shards::load_secrets(&config)?;
         let issuer_client = IssuerClient::of(&config)?;
         let offload = tiered::configure(&config)?;
@@ -130,16 +132,17 @@ impl Server {
         certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
         let seed = seed_of(clock.now().wall_ms, std::process::id());
         let mut cluster = None;
+        let mut recovery_ports = None;
         if config.node.is_multi_node() {
-            let joining = ClusterStartup::start(&config, &identity, random_cookie(), dir_state);
+            // The majority may be lost for good, so the HTTP ports say why the node waits, and serve `cluster recover`.
+            let handler = Arc::new(ClusterHandler::new(config.region.clone(), config.node.role));
+            let tls = certificates.ports();
+            recovery_ports = Some(waiting::serve(&config, &listeners, tls.as_ref(), &handler, pool.handle())?);
+            let joining = ClusterStartup::start(&config, &identity, handler, random_cookie(), dir_state);
             cluster = Some(pool.block_on(joining)?);
         }
 
         // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader.
-        // The majority may be lost for good, so `cluster recover` is served meanwhile.
-        let tls = certificates.ports();
-        let serve_recovery = |cluster| waiting::serve(&config, &listeners, tls.as_ref(), cluster, pool.handle());
-        let recovery_ports = cluster.as_ref().map(serve_recovery).transpose()?;
         let mut storage = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
         drop(recovery_ports);
         if cluster.is_none() {
@@ -370,6 +373,12 @@ fn spawn_cluster_tasks(
     task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace, config.node.role));
     if let Some(dir) = config.node.kubernetes_dir.clone() {
         task::spawn(pool, "scale-down", cluster::scale_down::watch(meta.clone(), dir));
+    } else if config.node.role.stores() {
+        for address in &config.node.join {
+            let peers = Arc::clone(&startup.endpoint);
+            let announcing = cluster::survivors::announce_recovered_region(meta.clone(), peers, address.clone());
+            task::spawn(pool, "announce-region", announcing);
+        }
     }
 }
 

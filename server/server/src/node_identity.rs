@@ -74,8 +74,9 @@ pub(crate) enum IdentityMismatch {
     )]
     Region { found: RegionName, wanted: RegionName },
     #[error(
-        "node {0} was removed from this region: what this data directory holds is not needed any more. Use an empty data \
-         directory to join as a new node"
+        "node {0} was removed from this region, or the region was created again on empty disks. After a removal, use an \
+         empty data directory to join as a new node. Otherwise this directory may have the only copy of the former region: \
+         to get that back, stop the new nodes, start this one, and run `meridian admin cluster recover`"
     )]
     Removed(NodeId),
     #[error(

@@ -4,6 +4,7 @@
 //!
 //! **Tests**  Below, and `chaos/live/python/operations/scale_down.py`.
 
+use crate::config::{ConfigError, NodeConfig};
 use admin::StopKind;
 use axum::http::header::{ACCEPT, AUTHORIZATION};
 use axum::http::{Request, StatusCode};
@@ -26,6 +27,20 @@ pub(crate) fn own_pod(dir: &Path) -> Result<Pod, String> {
     let (stateful_set, ordinal) =
         split_pod_name(&name).ok_or_else(|| format!("the pod {name} belongs to no StatefulSet"))?;
     Ok(Pod { namespace: read(dir, "namespace")?, stateful_set: stateful_set.to_owned(), ordinal })
+}
+
+/// Refuses a further pod of a StatefulSet whose configuration is that of a single node.
+///
+/// # Errors
+/// [`ConfigError`] with the remedy.
+pub(crate) fn check_single_pod(config: &NodeConfig) -> Result<(), ConfigError> {
+    let pod = config.kubernetes_dir.as_deref().and_then(|dir| own_pod(dir).ok());
+    if config.is_multi_node() || pod.is_none_or(|pod| pod.ordinal == 0) {
+        return Ok(());
+    }
+    let rule = "the first pod of this StatefulSet is a standalone node, so this pod would be a separate region behind the same \
+                Service: scale up with `helm upgrade --set broker.replicaCount=3`, and then delete the first pod";
+    Err(ConfigError::new("[node] founders", rule))
 }
 
 /// # Errors

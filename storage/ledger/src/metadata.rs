@@ -359,6 +359,21 @@ impl LedgerMetadata {
         Self { fragments, ..self.clone() }
     }
 
+    /// A ledger with one replica, changed to this many. The new slots are vacant, so that a repair fills them. `None` for any
+    /// other ledger, and for one in a journal. The ledger must have no writer.
+    pub fn with_more_replicas(&self, replicas: u32) -> Option<Self> {
+        if self.replication != ReplicationConfig::SINGLE || self.journal().is_some() || replicas <= 1 {
+            return None;
+        }
+        // Its entries were confirmed with one replica, which a recovery must take into account.
+        let replication = ReplicationConfig::new(replicas, replicas, 1).ok()?;
+        let mut changed = Self { replication, ..self.clone() };
+        for fragment in &mut changed.fragments {
+            fragment.bookies.resize(replicas as usize, VACANT);
+        }
+        Some(changed)
+    }
+
     /// The same ledger in recovery.
     #[must_use]
     pub fn in_recovery(&self) -> Self {

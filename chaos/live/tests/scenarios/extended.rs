@@ -200,6 +200,12 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("operations/lost_majority.py", 100),
     // The same in the primary and the standby of a protected namespace, with every kind of state.
     timed("operations/recovered_regions.py", 100),
+    // All founders lose their disks, and nodes that joined later do not.
+    timed("operations/lost_founders.py", 50),
+    // A standalone node becomes the first of three, and then loses its disk.
+    timed("operations/scale_up_from_one.py", 60),
+    // A primary region without brokers is replaced.
+    timed("operations/lost_brokers.py", 30),
     // A node without a majority, the store or a key is not ready, and gives its topics away.
     timed("operations/readiness.py", 70),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.

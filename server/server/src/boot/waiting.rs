@@ -5,7 +5,7 @@
 use super::listeners::Listeners;
 use crate::boot_error::{BootError, io_error};
 use crate::clock::Clock;
-use crate::cluster::startup::ClusterStartup;
+use crate::cluster::handler::ClusterHandler;
 use crate::config::ServerConfig;
 use crate::http::waiting::{Authorizer, WaitingHandler};
 use crate::issuers::IssuerClient;
@@ -29,10 +29,10 @@ pub(super) fn serve(
     config: &ServerConfig,
     listeners: &Listeners,
     tls: Option<&ServerTls>,
-    cluster: &ClusterStartup,
+    cluster: &Arc<ClusterHandler>,
     pool: &Handle,
 ) -> Result<JoinSet<()>, BootError> {
-    let handler = Arc::new(WaitingHandler::new(Arc::clone(&cluster.handler), authorizer(config)?));
+    let handler = Arc::new(WaitingHandler::new(Arc::clone(cluster), authorizer(config)?));
     let _runtime = pool.enter();
     let mut tasks = JoinSet::new();
     for listener in listeners.duplicate_http(config, tls, handler).map_err(io_error("serve the HTTP port"))? {

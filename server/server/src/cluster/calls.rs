@@ -73,6 +73,9 @@ pub(crate) enum ClusterResponse {
     Standing {
         region: RegionName,
         standing: JoinStatus,
+        /// Older versions do not say.
+        #[serde(default)]
+        role: NodeRole,
     },
     Joined {
         node: NodeId,

@@ -12,11 +12,12 @@ use super::{removal, stamps};
 use crate::clock;
 use base::{NodeId, RegionName, error_text};
 use bytes::Bytes;
-use membership::{NodeRecord, ROLES_FORMAT};
+use membership::{NodeRecord, NodeRole, ROLES_FORMAT};
 use meta::{MetaHandle, PeerRequest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use net::peer::{CallFuture, CallHandler};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use tenancy::keys;
 use tenancy::keys::Key;
@@ -28,6 +29,9 @@ const STILL_STARTING: &str = "this node is still starting; retry later";
 #[derive(Debug)]
 pub(crate) struct ClusterHandler {
     region: RegionName,
+    role: NodeRole,
+    /// The node has no id, and has found a member that the other founders may not know of.
+    knows_survivor: AtomicBool,
     meta: OnceLock<MetaHandle>,
     /// Set once the node has an id.
     member: OnceLock<()>,
@@ -39,9 +43,11 @@ pub(crate) struct ClusterHandler {
 }
 
 impl ClusterHandler {
-    pub(crate) fn new(region: RegionName) -> Self {
+    pub(crate) fn new(region: RegionName, role: NodeRole) -> Self {
         Self {
             region,
+            role,
+            knows_survivor: AtomicBool::new(false),
             meta: OnceLock::new(),
             member: OnceLock::new(),
             ready: OnceLock::new(),
@@ -53,6 +59,11 @@ impl ClusterHandler {
     /// Marks this node as a member, which stops other nodes from bootstrapping a new region with it.
     pub(crate) fn set_member(&self) {
         let _ = self.member.set(());
+    }
+
+    /// While this is set, the first founder does not count this node as empty.
+    pub(super) fn set_knows_survivor(&self, knows_survivor: bool) {
+        self.knows_survivor.store(knows_survivor, Ordering::Relaxed);
     }
 
     /// Lets brokers join. While founders are missing, a broker would write too few replicas.
@@ -101,7 +112,11 @@ impl ClusterHandler {
             }
             Call::Cluster(ClusterCall::Standing) => {
                 let standing = if self.member.get().is_some() { JoinStatus::Member } else { JoinStatus::Empty };
-                Ok(encode_response(&ClusterResponse::Standing { region: self.region.clone(), standing }))
+                if standing == JoinStatus::Empty && self.knows_survivor.load(Ordering::Relaxed) {
+                    return Err("it is joining a node that has the region's data".to_owned());
+                }
+                let region = self.region.clone();
+                Ok(encode_response(&ClusterResponse::Standing { region, standing, role: self.role }))
             }
             Call::Cluster(ClusterCall::Join(request) | ClusterCall::JoinWithRole(request)) => {
                 Ok(encode_response(&self.join(request).await?))

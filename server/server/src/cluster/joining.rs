@@ -7,14 +7,15 @@
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
 use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
 use super::handler::{ClusterHandler, create_node_txn, too_old_for_roles};
-use super::{removal, stamps};
+use super::survivors::{DIAL_INTERVAL_MAX, Survivors, unlisted_pods};
+use super::{former_standalone, removal, stamps};
 use crate::boot_error::BootError;
 use crate::config::{ConfigError, ServerConfig};
 use crate::data_dir::DataDirState;
 use crate::node_identity::{DiskVersion, IdentityMismatch, NodeIdentity};
 use base::{NodeId, RegionName, error_text};
 use bytes::Bytes;
-use membership::NodeRecord;
+use membership::{NodeRecord, NodeRole};
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use net::peer::{CallError, PeerEndpoint};
@@ -35,6 +36,10 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the region may take to detect that this node's previous process exited: an election, a timeout and a write.
 const EXIT_DETECTION_MAX: Duration = Duration::from_secs(10);
+/// A member that assigns no id for this long may have no majority.
+const ELECTION_TIME_MAX: Duration = Duration::from_secs(5);
+const RECOVERY_HINT: &str =
+    ". If most of the region's disks are lost, run `meridian admin cluster recover` against that node";
 /// An unchanged reason for waiting is logged again after this many rounds.
 const LOG_EVERY_ROUNDS: u32 = 50;
 
@@ -101,7 +106,7 @@ pub(crate) async fn load_or_join(
         verify_disk(config, peers, node, &identity).await?;
         return Ok(Membership { node, identity, members: BTreeMap::new() });
     }
-    let (node, members) = obtain_node_id(config, peers, identity.cookie, dir_state).await?;
+    let (node, members) = obtain_node_id(config, peers, handler, identity.cookie, dir_state).await?;
     identity.node = Some(node);
     identity.founding = node == FIRST_NODE;
     identity.store(&config.data).map_err(|error| node_file_error(&error))?;
@@ -116,6 +121,7 @@ pub(super) fn identity_error(error: IdentityMismatch) -> BootError {
 async fn obtain_node_id(
     config: &ServerConfig,
     peers: &PeerEndpoint,
+    handler: &ClusterHandler,
     cookie: u64,
     dir_state: DataDirState,
 ) -> Result<(NodeId, BTreeMap<NodeId, String>), BootError> {
@@ -123,13 +129,25 @@ async fn obtain_node_id(
     let configured = config.node.seed_nodes.iter().chain(&config.node.join);
     let mut others: Vec<&String> = configured.filter(|address| **address != own).collect();
     let first = config.node.seed_nodes.first() == Some(&own);
+    let started = Instant::now();
+    let mut survivors = Survivors::default();
     let mut retry = RetryLogger::default();
     loop {
-        let mut probes: Vec<ProbeResult> = Vec::new();
+        let has_listened = started.elapsed() >= DIAL_INTERVAL_MAX;
+        let mut probes = survivors.probe(peers, &others).await;
+        handler.set_knows_survivor(!probes.is_empty());
         for address in &others {
-            probes.push(((*address).clone(), join_status(peers, address).await));
+            probes.push(probe(peers, address).await);
+        }
+        if decide(&config.region, first, &probes) == BootstrapAction::Create && has_listened {
+            for address in unlisted_pods(config).await {
+                probes.push(probe(peers, &address).await);
+            }
         }
         let text = match decide(&config.region, first, &probes) {
+            BootstrapAction::Create if !has_listened && !others.is_empty() => {
+                "a node that [node] founders does not list may still have its data".to_owned()
+            }
             BootstrapAction::Create => return Ok((FIRST_NODE, BTreeMap::new())),
             BootstrapAction::Fail(text) => return Err(ConfigError::new("[node]", text).into()),
             BootstrapAction::Wait(text) if !config.node.role.stores() => {
@@ -145,7 +163,8 @@ async fn obtain_node_id(
                     Err(error) => {
                         // This member may be partitioned from the majority, so try another one first in the next round.
                         others.sort_by_key(|other| **other == address);
-                        format!("{address} did not assign a node id: {}", error.reason)
+                        let remedy = if started.elapsed() >= ELECTION_TIME_MAX { RECOVERY_HINT } else { "" };
+                        format!("{address} did not assign a node id: {}{remedy}", error.reason)
                     }
                 }
             }
@@ -243,9 +262,21 @@ async fn lookup_node(peers: &PeerEndpoint, address: &str, node: NodeId) -> Resul
     }
 }
 
-async fn join_status(peers: &PeerEndpoint, address: &str) -> Result<(RegionName, JoinStatus), ProbeError> {
+async fn probe(peers: &PeerEndpoint, address: &str) -> ProbeResult {
+    let standing = ask_standing(peers, address).await;
+    (address.to_owned(), standing.map(|standing| (standing.region, standing.status)))
+}
+
+/// What another node says of itself.
+pub(super) struct Standing {
+    pub(super) region: RegionName,
+    pub(super) status: JoinStatus,
+    pub(super) role: NodeRole,
+}
+
+pub(super) async fn ask_standing(peers: &PeerEndpoint, address: &str) -> Result<Standing, ProbeError> {
     match call_peer(peers, address, &ClusterCall::Standing, CALL_TIMEOUT).await? {
-        ClusterResponse::Standing { region, standing } => Ok((region, standing)),
+        ClusterResponse::Standing { region, standing, role } => Ok(Standing { region, status: standing, role }),
         _ => Err(unexpected_response()),
     }
 }
@@ -298,6 +329,7 @@ pub(crate) async fn register_first_node(
     config: &ServerConfig,
     membership: &mut Membership,
 ) -> Result<(), BootError> {
+    former_standalone::add_replica_slots(meta, config).await?;
     let node = join_request(config, membership.identity.cookie);
     let counter = Write::Put { key: keys::NODE_COUNTER.to_owned(), value: Bytes::from(FIRST_NODE.0.to_string()) };
     match meta.request(create_node_txn(membership.node, &node, None, vec![counter])).await {

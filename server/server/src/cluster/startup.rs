@@ -113,10 +113,10 @@ impl ClusterStartup {
     pub(crate) async fn start(
         config: &ServerConfig,
         identity: &Identity,
+        handler: Arc<ClusterHandler>,
         cookie: u64,
         folders: DataDirState,
     ) -> Result<Self, BootError> {
-        let handler = Arc::new(ClusterHandler::new(config.region.clone()));
         let (senders, events): (Vec<_>, _) = (0..config.resources().shards).map(|_| events::channel()).unzip();
         let relays = config.node.encrypt_entries;
         let hello = Hello {

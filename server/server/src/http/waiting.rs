@@ -31,7 +31,7 @@ use tokio::sync::{Mutex, Semaphore};
 
 const CONNECTIONS_MAX: usize = 64;
 const WAITING: &str = "this node has started, and does not reach the majority of its region: start the other nodes. If \
-     their disks are lost, run `meridian admin cluster recover`";
+     their disks are lost, run `meridian admin cluster recover` against a node that still has its disk";
 
 /// Serves the connections of both HTTP ports meanwhile.
 #[derive(Clone)]

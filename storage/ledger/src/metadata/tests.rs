@@ -131,3 +131,12 @@ fn excepted_entries_keep_their_bookies_when_a_slot_is_replaced() {
     let empty = open(vec![fragment(0, &[1, 2, 3])]).closed_at(EntryId::NONE, 0);
     assert_eq!(empty.with_replaced(EntryId(0), &[(0, NodeId(9))], &[]).fragments, [fragment(0, &[9, 2, 3])]);
 }
+
+#[test]
+fn only_a_ledger_with_one_replica_gets_vacant_slots_for_more() {
+    let single = LedgerMetadata::new(ReplicationConfig::SINGLE, nodes(&[1]), 5).unwrap();
+    let changed = single.with_more_replicas(3).unwrap();
+    assert_eq!((changed.check(), &changed.fragments[..]), (Ok(()), &[fragment(0, &[1, 0, 0])][..]));
+    assert_eq!(changed.with_more_replicas(5), None);
+    assert_eq!(single.with_more_replicas(1), None);
+}
