@@ -36,6 +36,7 @@ class Soak:
         values = testbed.folder / "soak-values.json"
         values.write_text(json.dumps({"meridian": {"config": SETTINGS}}))
         self.history = testbed.folder / "usage.jsonl"
+        self.failures: list[str] = []
         self.regions = TwoRegions(testbed, [values])
         self.clients = Clients(self.regions.east, self.regions.endpoint, is_tuned=True)
         publishers = [flow.publisher for flow in self.clients.backlogs]
@@ -57,14 +58,16 @@ class Soak:
         return usage
 
     def check_usage(self) -> None:
+        """Records what has grown. The soak continues, so that one run shows whether the growth levels off."""
+
         def growth() -> list[str]:
             return [f"{role}: {text}" for role, now in self.usage().items() for text in excess(self.baseline[role], now)]
 
         try:
             wait_for("the nodes use what they did at the beginning", lambda: not growth(), CLEANUP_TIMEOUT_S)
         except AssertionError as error:
-            error.add_note("\n".join(growth()))
-            raise
+            self.failures.append(f"{error}: {'; '.join(growth())}")
+            report(f"  FAILED: {self.failures[-1]}")
 
     def inject(self, step: str, region: Release) -> None:
         is_loss = step == "lose-cluster"
@@ -92,4 +95,5 @@ def run_soak(testbed: Testbed, steps: list[str], minutes: float, seed: int) -> l
     soak.check_usage()
     soak.record_usage("the cleanup")
     soak.clients.stop()
+    assert not soak.failures, "\n".join(soak.failures)
     return soak.clients.results
