@@ -22,6 +22,8 @@ SETTINGS = {
     "offload": {"keep_deleted_seconds": 60, "cache_memory_bytes": 2 * CACHE_BYTES},
     "resources": {"entry_cache_bytes": CACHE_BYTES, "block_cache_bytes": CACHE_BYTES},
 }
+# The allocator returns a transparent huge page only when all of it is free, which hides how much memory is in use.
+NO_HUGE_PAGES = {"name": "MIMALLOC_ALLOW_THP", "value": "0"}
 CLEANUP_TIMEOUT_S = 600
 FAULTS_IN_A_REGION: dict[str, Callable[[Release], None]] = {
     "upgrade": faults.upgrade_with_a_pod_down,
@@ -34,7 +36,7 @@ FAULTS_IN_A_REGION: dict[str, Callable[[Release], None]] = {
 class Soak:
     def __init__(self, testbed: Testbed) -> None:
         values = testbed.folder / "soak-values.json"
-        values.write_text(json.dumps({"meridian": {"config": SETTINGS}}))
+        values.write_text(json.dumps({"meridian": {"config": SETTINGS}, "broker": {"extraEnvs": [NO_HUGE_PAGES]}}))
         self.history = testbed.folder / "usage.jsonl"
         self.failures: list[str] = []
         self.regions = TwoRegions(testbed, [values])
@@ -63,8 +65,13 @@ class Soak:
         def growth() -> list[str]:
             return [f"{role}: {text}" for role, now in self.usage().items() for text in excess(self.baseline[role], now)]
 
+        def has_returned() -> bool:
+            # The publishers go on, so the backlogs would grow during the wait.
+            self.clients.check_deliveries()
+            return not growth()
+
         try:
-            wait_for("the nodes use what they did at the beginning", lambda: not growth(), CLEANUP_TIMEOUT_S)
+            wait_for("the nodes use what they did at the beginning", has_returned, CLEANUP_TIMEOUT_S)
         except AssertionError as error:
             self.failures.append(f"{error}: {'; '.join(growth())}")
             report(f"  FAILED: {self.failures[-1]}")
