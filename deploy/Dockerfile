@@ -21,6 +21,8 @@ COPY --from=build /stripped/*.debug /
 FROM scratch
 COPY --from=build /image/ /
 COPY --from=build --chown=10000:10000 /volume /var/lib/meridian
+# A volume that is mounted here gets this owner, so that the server can create its [node] identity directory in it.
+COPY --from=build --chown=10000:10000 /volume /var/lib/meridian-identity
 USER 10000:10000
 # The data directory defaults to ./data, so it is in the volume whatever the arguments are.
 WORKDIR /var/lib/meridian

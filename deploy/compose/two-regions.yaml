@@ -11,15 +11,20 @@ x-image: &image
 
 x-server: &server
   <<: *image
-  environment:
-    # Otherwise a region that has lost its volume would serve an empty public/default as a second primary.
-    MERIDIAN_SERVER__CREATE_PUBLIC_DEFAULT: "false"
   healthcheck:
     test: [CMD, meridian, admin, clusters, list]
     interval: 5s
     start_period: 1m
   restart: unless-stopped
   stop_grace_period: 30s
+
+x-region: &region
+  <<: *server
+  environment:
+    # A region that has lost its data volume can rejoin only with its former certificates.
+    MERIDIAN_NODE__IDENTITY: /var/lib/meridian-identity/region
+    # Otherwise a region that has lost both volumes would serve an empty public/default as a second primary.
+    MERIDIAN_SERVER__CREATE_PUBLIC_DEFAULT: "false"
 
 # `up` leaves these out, because `protect` names a primary that a failover may have replaced.
 x-setup: &setup
@@ -30,7 +35,7 @@ x-setup: &setup
 
 services:
   east:
-    <<: *server
+    <<: *region
     command:
       - server
       - --region=east
@@ -50,9 +55,10 @@ services:
       - 127.0.0.1:5672:5672 # AMQP
     volumes:
       - east:/var/lib/meridian
+      - east-identity:/var/lib/meridian-identity
 
   west:
-    <<: *server
+    <<: *region
     command:
       - server
       - --region=west
@@ -71,6 +77,7 @@ services:
       - 127.0.0.1:5673:5672
     volumes:
       - west:/var/lib/meridian
+      - west-identity:/var/lib/meridian-identity
 
   witness:
     <<: *server
@@ -112,5 +119,7 @@ configs:
 
 volumes:
   east:
+  east-identity:
   west:
+  west-identity:
   witness:

@@ -79,7 +79,14 @@ def two_regions_fail_over(podman: Podman) -> None:
     assert must("consume", "orders", "-s", "host", "--from", "earliest", "-n", "2", EAST_URL) == "before\nafter\n"
     compose("exec", "east", "meridian", "geo", "failback", "--namespace=public/default", "--to=east")
 
-    # West on an empty volume is no second primary.
+    # West rejoins after the loss of its data volume.
+    compose("down", "west")
+    podman.must("podman", "volume", "rm", "meridian-regions_west")
+    compose("up", "--detach", "--wait")
+    compose("run", "--rm", "protect")
+    until("west has everything again", lambda: run(*check)[0] == 0, 60)
+
+    # West without any of its volumes is no second primary.
     compose("down", "--volumes", "west")
     compose("up", "--detach", "--wait")
     assert must("admin", "namespaces", "list", "public", "-o", "json", "--admin-url=http://localhost:8081").strip() == "[]"
