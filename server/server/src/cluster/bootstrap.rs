@@ -9,6 +9,8 @@
 use base::RegionName;
 use serde::{Deserialize, Serialize};
 
+const REMEDY: &str = "Start them, or correct [node] founders or join, and restart this node";
+
 /// Whether a node has joined a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -17,6 +19,9 @@ pub(crate) enum JoinStatus {
     Empty,
     /// It belongs to the region.
     Member,
+    /// A member that stores nothing, and that this node's configuration does not list. No node reports this of itself.
+    #[serde(skip)]
+    Broker,
 }
 
 /// A failed call to a configured address.
@@ -58,12 +63,18 @@ pub(crate) fn decide(region: &RegionName, first: bool, others: &[ProbeResult]) -
                 ));
             }
             Ok((_, JoinStatus::Member)) => return BootstrapAction::Join(address.clone()),
-            Ok((_, JoinStatus::Empty)) | Err(_) => (),
+            Ok((_, JoinStatus::Empty | JoinStatus::Broker)) | Err(_) => (),
         }
     }
     let failed = || others.iter().filter_map(|(address, response)| Some((address, response.as_ref().err()?)));
     if let Some((address, failed)) = failed().find(|(_, failed)| failed.untrusted) {
         return BootstrapAction::Fail(format!("{address} and this node cannot be of one region: {}", failed.reason));
+    }
+    if let Some((address, _)) = others.iter().find(|(_, response)| matches!(response, Ok((_, JoinStatus::Broker)))) {
+        return BootstrapAction::Wait(format!(
+            "the broker {address} shows that region {region} exists. Start a storage node that has its data. If there is \
+             none, restart all brokers, and the founders create an empty region"
+        ));
     }
     let missing: Vec<String> = failed().map(|(address, failed)| format!("{address} ({})", failed.reason)).collect();
     if first && missing.is_empty() {
@@ -72,7 +83,8 @@ pub(crate) fn decide(region: &RegionName, first: bool, others: &[ProbeResult]) -
     if missing.is_empty() {
         return BootstrapAction::Wait("the first node of [node] founders has not created the region yet".to_owned());
     }
-    BootstrapAction::Wait(format!("these nodes do not answer: {}", missing.join(", ")))
+    let missing = missing.join(", ");
+    BootstrapAction::Wait(format!("these nodes do not answer: {missing}. {REMEDY}"))
 }
 
 #[cfg(test)]
@@ -99,7 +111,7 @@ mod tests {
         let one_silent = probes(&[("b:1", Some(JoinStatus::Empty)), ("c:1", None)]);
         assert_eq!(
             decide(&east(), true, &one_silent),
-            BootstrapAction::Wait("these nodes do not answer: c:1 (connection refused)".to_owned())
+            BootstrapAction::Wait(format!("these nodes do not answer: c:1 (connection refused). {REMEDY}"))
         );
     }
 
@@ -107,6 +119,13 @@ mod tests {
     fn i1_a_wiped_first_seed_node_joins_the_existing_region() {
         let others = probes(&[("b:1", None), ("c:1", Some(JoinStatus::Member))]);
         assert_eq!(decide(&east(), true, &others), BootstrapAction::Join("c:1".to_owned()));
+    }
+
+    #[test]
+    fn a_running_broker_keeps_empty_founders_from_creating_a_region() {
+        let others = probes(&[("b:1", Some(JoinStatus::Empty)), ("d:1", Some(JoinStatus::Broker))]);
+        let BootstrapAction::Wait(text) = decide(&east(), true, &others) else { panic!("it does not wait") };
+        assert!(text.contains("the broker d:1") && text.contains("restart all brokers"), "{text}");
     }
 
     #[test]

@@ -22,7 +22,7 @@ use std::time::Duration;
 pub(super) const DIAL_INTERVAL_MAX: Duration = Duration::from_millis(1200);
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The unlisted storage nodes that have dialled this one, and still respond.
+/// The unlisted members that have dialled this node, and still respond.
 #[derive(Debug, Default)]
 pub(super) struct Survivors(BTreeSet<String>);
 
@@ -32,11 +32,10 @@ impl Survivors {
         candidates.extend(peers.take_early_dialers().into_iter().filter(|address| !listed.contains(&address)));
         let mut probes = Vec::new();
         for address in candidates {
-            if let Ok(Standing { region, status: JoinStatus::Member, role }) = ask_standing(peers, &address).await
-                && role.stores()
-            {
+            if let Ok(Standing { region, status: JoinStatus::Member, role }) = ask_standing(peers, &address).await {
                 self.0.insert(address.clone());
-                probes.push((address, Ok((region, JoinStatus::Member))));
+                let status = if role.stores() { JoinStatus::Member } else { JoinStatus::Broker };
+                probes.push((address, Ok((region, status))));
             }
         }
         probes
