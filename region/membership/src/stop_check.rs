@@ -37,7 +37,7 @@ pub enum StopObstacle {
     )]
     TooFewBookies { remaining: usize, needed: usize },
     #[error(
-        "entries of ledger {ledger} need {needed} replicas, and would have {remaining}: they are being copied, unless \
+        "entries of ledger {ledger} would have {remaining} of the {needed} replicas that they need: they are being copied, unless \
          `meridian doctor --running` reports a node that is down or full"
     )]
     TooFewReplicas { ledger: LedgerId, remaining: u32, needed: u32 },

@@ -103,8 +103,9 @@ pub(super) fn after_move(auto: &AutoFailover, regions: &[MoveRegion], to: &Regio
     let is_armed = !present.is_empty() && 2 * votes > voters.len();
     let first = absent.first().filter(|_| !is_armed)?;
     Some(format!(
-        "no standby can take over from region {to} automatically until region {} has returned or is replaced",
-        first.name
+        "this command does not reach region {name}. If it runs, name its address with --region {name}=URL. Otherwise no \
+         standby can take over from region {to} automatically until region {name} has returned or is replaced",
+        name = first.name
     ))
 }
 

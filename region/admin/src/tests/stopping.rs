@@ -50,7 +50,7 @@ fn can_stop_names_a_missing_majority_and_a_ledger_with_too_few_replicas() {
 
     put_ledger(&mut fixture, 601, [1, 2, 0]);
     let (status, reason) = fixture.rejected(Get, &can_stop(1), "");
-    assert!(status == 412 && reason.contains("ledger 601 need 2 replicas"), "{status} {reason}");
+    assert!(status == 412 && reason.contains("ledger 601 would have 1 of the 2 replicas"), "{status} {reason}");
     assert_eq!(fixture.get(&can_stop(3))["canStop"], true);
 
     fixture.delete(keys::alive_key(NodeId(2)));
