@@ -8,7 +8,8 @@ use crate::BrokerContext;
 use crate::primary::Routing;
 use base::{Mono, NamespaceName, RegionName, TenantName};
 use meta_api::Write;
-use parity::StateKind;
+use parity::{NamespaceInventory, StateKind};
+use std::collections::BTreeSet;
 use tenancy::{PrimaryRecord, keys};
 
 pub fn mark(namespace: &NamespaceName) -> Write {
@@ -76,13 +77,22 @@ impl BrokerContext {
         let Some(theirs) = self.inventories.get(now, namespace, from) else {
             return Err(format!("region {own} waits for the state of namespace {namespace} in region {from}"));
         };
-        let is_encrypted = theirs.namespace.needs.iter().any(|needed| needed.0 == StateKind::Keys);
-        if is_encrypted && self.keyring.tenant(namespace.tenant()).is_none() {
+        if is_encrypted(&theirs.namespace) && self.keyring.tenant(namespace.tenant()).is_none() {
             return Err(format!(
-                "region {own} has no key of tenant {}: enable its encryption there",
+                "region {own} has no key of tenant {}, and creates one once all its nodes have a master key",
                 namespace.tenant()
             ));
         }
         Ok(())
     }
+
+    /// The tenants of the marked namespaces that another region encrypts.
+    pub fn lost_encrypted_tenants(&self) -> BTreeSet<&TenantName> {
+        let lost = self.inventories.namespaces().filter(|theirs| self.emptied.contains(&theirs.name));
+        lost.filter(|theirs| is_encrypted(theirs)).map(|theirs| theirs.name.tenant()).collect()
+    }
+}
+
+fn is_encrypted(namespace: &NamespaceInventory) -> bool {
+    namespace.needs.iter().any(|needed| needed.0 == StateKind::Keys)
 }

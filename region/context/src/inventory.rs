@@ -57,6 +57,10 @@ impl RemoteInventories {
         self.emptied.retain(|(_, emptied), _| emptied != region);
     }
 
+    pub(crate) fn namespaces(&self) -> impl Iterator<Item = &NamespaceInventory> {
+        self.namespaces.values().map(|(_, namespace)| namespace)
+    }
+
     /// The namespaces whose data another region has lost, each with that region.
     pub fn emptied(&self) -> impl Iterator<Item = &(NamespaceName, RegionName)> {
         self.emptied.keys()

@@ -8,6 +8,7 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
+from geo.emptied_region import restart_on_empty_disks
 from geo.links import Network, Site
 from region import run, until
 
@@ -45,9 +46,24 @@ def encrypted_tenant(east, west, key):
     restart(west, key)
     code, said = protect(east)
     assert code == 0, said
+    wait_for_encrypted_copy(west)
+
+
+def wait_for_encrypted_copy(west):
     stats = "/admin/v2/persistent/acme/orders/t/stats"
     until("west has the message", lambda: west.ask("GET", stats)[0] == 200 and west.http("GET", stats)["msgInCounter"] == 1)
     assert not [path for path in Path(west.node.folder).rglob("*") if path.is_file() and SECRET in path.read_bytes()]
+
+
+def emptied_standby(network, east, west, key):
+    """It waits for a master key, which the primary reports, and then creates the tenant's key by itself."""
+    restart_on_empty_disks(west)
+    network.divert(west, east, "PUT")
+    until("east names the key", lambda: "has no key of tenant acme" in east.cli("geo", "status")[1], 60)
+    assert "the oldest 0.0 s old" not in east.cli("geo", "status")[1]
+    restart(west, key)
+    wait_for_encrypted_copy(west)
+    until("the check passes", lambda: check(east)[0] == 0, 60)
 
 
 def differing_defaults(east, west, key):
@@ -84,6 +100,7 @@ def main(folder):
         east.must("admin", "namespaces", "create", f"acme/{namespace}")
         send(east, namespace)
     encrypted_tenant(east, west, key)
+    emptied_standby(network, east, west, key)
     differing_defaults(east, west, key)
     lost_standby(east, west)
     print("passed")

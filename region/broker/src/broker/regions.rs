@@ -146,6 +146,9 @@ impl Broker {
                     self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
                 }
                 self.reopen_links_to_emptied(now, &from);
+                if !self.core.emptied.is_empty() {
+                    self.maintenance.keys.schedule(now, &self.core.keyring);
+                }
                 self.failover.ensure_tick(now.mono, &self.core);
             }
             RegionMessage::Listeners { announcement } => {

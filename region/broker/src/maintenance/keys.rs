@@ -1,4 +1,5 @@
-//! Background key maintenance: announces this node's master keys and, if all tenants are encrypted, creates their keys.
+//! Background key maintenance: announces this node's master keys, and creates the keys that tenants must have. Those are all
+//! tenants with `all_tenants`, and otherwise those whose key this region has lost with its disks.
 //!
 //! Responses are ignored: a write is retried while the view does not show it. Several nodes may create a key for the same tenant;
 //! the first transaction wins.
@@ -52,7 +53,7 @@ impl KeyMaintenance {
         let offered = self.creating.remove(&tenant);
         let key = keyring.tenants.get(&tenant);
         if offered.is_some_and(|(_, offered)| key.is_some_and(|key| key.record == offered)) {
-            out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant))));
+            out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant, keyring.scope))));
         }
         let is_first = || keyring.tenants.values().filter_map(TenantKey::error).nth(1).is_none();
         if let Some(error) = key.and_then(TenantKey::error).filter(|_| is_first()) {
@@ -103,12 +104,13 @@ impl KeyMaintenance {
     fn create_keys(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
         let keyring = &core.keyring;
         let directory = &core.directory;
-        if keyring.scope != EncryptionScope::All {
-            return false;
-        }
         self.creating.retain(|tenant, _| directory.tenant(tenant).is_some());
-        let missing = directory.tenants().map(|(tenant, _)| tenant).filter(|tenant| keyring.tenant(tenant).is_none());
-        let missing: Vec<&TenantName> = missing.take(CREATING_MAX).collect();
+        let lacks_key = |tenant: &&TenantName| directory.tenant(tenant).is_some() && keyring.tenant(tenant).is_none();
+        let missing: Vec<&TenantName> = if keyring.scope == EncryptionScope::All {
+            directory.tenants().map(|(tenant, _)| tenant).filter(lacks_key).take(CREATING_MAX).collect()
+        } else {
+            core.lost_encrypted_tenants().into_iter().filter(lacks_key).take(CREATING_MAX).collect()
+        };
         for &tenant in &missing {
             let offered = self.creating.get(tenant);
             if offered.is_some_and(|(retry_at, _)| now.mono < *retry_at) {
@@ -131,7 +133,12 @@ impl KeyMaintenance {
     }
 }
 
-fn key_created_event(tenant: &TenantName) -> AuditEvent {
+fn key_created_event(tenant: &TenantName, scope: EncryptionScope) -> AuditEvent {
+    let reason = if scope == EncryptionScope::All {
+        "its key was made because of [encryption] all_tenants"
+    } else {
+        "its key was made because this region has lost its disks, and another region encrypts the tenant"
+    };
     AuditEvent {
         kind: AuditKind::Change,
         result: AuditResult::Allowed,
@@ -141,6 +148,6 @@ fn key_created_event(tenant: &TenantName) -> AuditEvent {
         object: tenancy::Object::Tenant(tenant).to_string(),
         request: String::new(),
         code: String::new(),
-        reason: "its key was made because of [encryption] all_tenants".to_owned(),
+        reason: reason.to_owned(),
     }
 }

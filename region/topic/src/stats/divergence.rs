@@ -7,13 +7,13 @@
 use crate::data_path::DataPath;
 use crate::replication::links::replicas::{Replica, ReplicaState};
 use crate::replication::links::values;
-use crate::stats::lags::lags;
+use crate::stats::lags::{age_ms_min, lags};
 use api::client::Durability;
 use base::error_text::LinkRefusal;
 use base::{Now, Position, RegionName};
 use context::BrokerContext;
-use link::LinkPhase;
 use link::cursors::OriginLookup;
+use link::{LinkPhase, LinkSender};
 use parity::{Divergence, Lag, Obstacle, Severity, StateKind, TopicLink};
 use std::collections::BTreeMap;
 use tenancy::FunctionTopic;
@@ -23,9 +23,7 @@ pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> 
     let mut links = lags(now, path);
     for link in &mut links {
         if has_lost_replica(&link.region, core, path) {
-            let needed = needed_up_to(None, path);
-            link.lag.messages = link.lag.messages.max(needed.messages);
-            link.lag.bytes = link.lag.bytes.max(needed.bytes);
+            count_lost_replica(link, now, path);
         }
         let found = find_divergence(link, core, path);
         if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, path)) {
@@ -42,6 +40,23 @@ fn has_lost_replica(region: &RegionName, core: &BrokerContext, path: &DataPath) 
     let sender = path.replication.links.out.get(region).and_then(|link| link.sender.as_ref());
     let is_open = sender.is_some_and(|sender| sender.phase() == LinkPhase::Streaming);
     !is_open && core.inventories.emptied_since(path.log.name().namespace(), region).is_some()
+}
+
+/// The sender believes that the region has everything, so it reports neither a lag nor the refusal of its link.
+fn count_lost_replica(link: &mut TopicLink, now: Now, path: &DataPath) {
+    let needed = needed_up_to(None, path);
+    if needed.is_zero() {
+        return;
+    }
+    let age_ms = age_ms_min(needed_after(path).unwrap_or(Position::EARLIEST), now, &path.log);
+    link.lag.messages = link.lag.messages.max(needed.messages);
+    link.lag.bytes = link.lag.bytes.max(needed.bytes);
+    link.lag.age_ms = link.lag.age_ms.max(age_ms);
+
+    let sender = path.replication.links.out.get(&link.region).and_then(|out| out.sender.as_ref());
+    if link.error.is_none() {
+        link.error = sender.and_then(LinkSender::last_error).map(str::to_owned);
+    }
 }
 
 /// For each region that has deleted this topic: the messages that would come back if this one took over from it.

@@ -59,17 +59,22 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     TopicLink { lag, error, progress_ms: sender.times().acked_ms, ..status }
 }
 
-/// A sender that cannot read its next entry, as during an outage of the object store, knows no age. The entry is at least as old
-/// as the end of its ledger.
+/// A sender that cannot read its next entry, as during an outage of the object store, knows no age.
 fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
     let mut lag = sender.lag(now);
     lag.messages = without_gaps(lag.messages, sender.resume().mark_delete, log);
     if lag.messages > 0 && sender.waiting_since_ms().is_none() {
-        let chain = log.chain();
-        let ledger = chain.ledgers_from(chain.next(sender.resume().mark_delete).ledger).next();
-        lag.oldest_ms = ledger.and_then(|ledger| ledger.closed_ms).map_or(0, |ms| now.wall_ms.saturating_sub(ms));
+        lag.oldest_ms = age_ms_min(sender.resume().mark_delete, now, log);
     }
     lag
+}
+
+/// The entry after `position` is at least as old as the end of its ledger, and as the last entry.
+pub(super) fn age_ms_min(position: Position, now: Now, log: &TopicLog) -> u64 {
+    let chain = log.chain();
+    let closed_ms = chain.ledgers_from(chain.next(position).ledger).next().and_then(|ledger| ledger.closed_ms);
+    let last_ms = log.state().last.map(|last| last.broker_ms);
+    closed_ms.into_iter().chain(last_ms).min().map_or(0, |ms| now.wall_ms.saturating_sub(ms))
 }
 
 /// The messages among the log's last offsets, which are those of the entries after `done`.

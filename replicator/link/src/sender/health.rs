@@ -33,6 +33,11 @@ impl LinkSender {
         self.times
     }
 
+    /// Why the last attempt has failed, until there is progress.
+    pub fn last_error(&self) -> Option<&str> {
+        self.last_error.as_deref()
+    }
+
     pub fn health(&self, now: Now) -> LinkHealth {
         if let (Phase::Halted { .. } | Phase::Closed, Some(error)) = (self.phase, &self.last_error) {
             return LinkHealth::Unhealthy(error.to_string());

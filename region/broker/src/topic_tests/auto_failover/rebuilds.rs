@@ -196,7 +196,7 @@ fn an_empty_standby_takes_no_message_of_an_encrypted_tenant_without_a_key() {
     let mut theirs = core.inventories.get(now, &namespace(), &east).unwrap();
     theirs.namespace.needs.insert(parity::Capability(parity::StateKind::Keys, "a key".to_owned()));
     core.inventories.insert(now, theirs.region, vec![theirs.namespace]);
-    assert!(core.admit_rebuild(now, &namespace(), &east).unwrap_err().contains("enable its encryption"));
+    assert!(core.admit_rebuild(now, &namespace(), &east).unwrap_err().contains("has no key of tenant acme"));
 }
 
 #[test]
