@@ -17,9 +17,10 @@ from kubernetes.usage import Usage, excess, measure
 LEDGER_ENTRIES = 200
 # By default the caches are fractions of the host's memory, and filling them would look like a leak.
 CACHE_BYTES = 8 << 20
+KEEP_DELETED_S = 60
 SETTINGS = {
     "topics": {"ledger_max_entries": LEDGER_ENTRIES},
-    "offload": {"keep_deleted_seconds": 60, "cache_memory_bytes": 2 * CACHE_BYTES},
+    "offload": {"keep_deleted_seconds": KEEP_DELETED_S, "cache_memory_bytes": 2 * CACHE_BYTES},
     "resources": {"entry_cache_bytes": CACHE_BYTES, "block_cache_bytes": CACHE_BYTES},
 }
 # The allocator returns a transparent huge page only when all of it is free, which hides how much memory is in use.
@@ -41,10 +42,14 @@ class Soak:
         self.failures: list[str] = []
         self.regions = TwoRegions(testbed, [values])
         self.clients = Clients(self.regions.east, self.regions.endpoint, is_tuned=True)
-        publishers = [flow.publisher for flow in self.clients.backlogs]
-        wait_for("the topics have filled two ledgers", lambda: all(len(it.receipts) > 2 * LEDGER_ENTRIES for it in publishers))
-        self.clients.check_deliveries()
+        self.warm_up()
         self.baseline = self.record_usage("the beginning")
+
+    def warm_up(self) -> None:
+        """Most metadata keys name objects that wait for their deletion, so their number grows until the first ones are due."""
+        end = time.monotonic() + 2 * KEEP_DELETED_S
+        while time.monotonic() < end:
+            self.clients.check_deliveries()
 
     def usage(self) -> dict[str, Usage]:
         """By role, because the regions swap their roles."""
