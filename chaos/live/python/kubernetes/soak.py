@@ -3,6 +3,7 @@
 import json
 import random
 import time
+from collections import Counter
 from collections.abc import Callable
 
 from kubernetes import faults
@@ -32,6 +33,7 @@ FAULTS_IN_A_REGION: dict[str, Callable[[Release], None]] = {
     "credentials": faults.roll_out_wrong_credentials,
     "scale": faults.scale_up_and_down,
 }
+NODES_REMOVED_BY = {"replace": 3, "scale": 4}
 
 
 class Soak:
@@ -39,6 +41,7 @@ class Soak:
         values = testbed.folder / "soak-values.json"
         values.write_text(json.dumps({"meridian": {"config": SETTINGS}, "broker": {"extraEnvs": [NO_HUGE_PAGES]}}))
         self.history = testbed.folder / "usage.jsonl"
+        self.removed_nodes: Counter[str] = Counter()
         self.failures: list[str] = []
         self.regions = TwoRegions(testbed, [values])
         self.clients = Clients(self.regions.east, self.regions.endpoint, is_tuned=True)
@@ -55,7 +58,7 @@ class Soak:
         """By role, because the regions swap their roles."""
         standby = self.regions.standby()
         roles = {"primary": self.regions.other(standby), "standby": standby, "witness": self.regions.witness}
-        return {role: measure(release) for role, release in roles.items()}
+        return {role: measure(release, self.removed_nodes[release.name]) for role, release in roles.items()}
 
     def record_usage(self, event: str) -> dict[str, Usage]:
         usage = self.usage()
@@ -91,8 +94,10 @@ class Soak:
         with self.clients.checking(event, has_failover=is_loss):
             if is_loss:
                 faults.lose_and_reinstall(self.regions, region)
+                self.removed_nodes[region.name] = 0
             else:
                 FAULTS_IN_A_REGION[step](region)
+                self.removed_nodes[region.name] += NODES_REMOVED_BY.get(step, 0)
             self.regions.wait_for_standby(self.regions.standby())
         self.record_usage(event)
 
