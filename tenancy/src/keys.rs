@@ -95,7 +95,7 @@ pub const NODE_MASTER_KEYS: &str = "/encryption/nodes/";
 pub const MASTER_KEY: &str = "/encryption/master";
 /// Usage counters per namespace and node.
 pub const USAGE: &str = "/usage/";
-/// The ids under which removed brokers counted usage, for new brokers to take.
+/// The ids under which removed nodes counted usage, for new nodes to take.
 pub const FREE_USAGE_IDS: &str = "/free-usage-ids/";
 /// Suffix of a topic's usage mark, which makes it sort right after the key of the topic's log.
 pub const USAGE_MARK: &str = "!usage";

@@ -99,7 +99,7 @@ pub struct NodeRecord {
     /// are no longer registered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region_size_min: Option<u8>,
-    /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.
+    /// The id of a removed node whose usage counters this one continues, so that counters do not multiply with replacements.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub usage_id: Option<NodeId>,
 }
@@ -166,9 +166,12 @@ impl NodeRecord {
     /// The writes that remove this record of `node`. The cookie of a node with data stays, so that its disk cannot rejoin.
     pub fn removal(&self, node: NodeId) -> Vec<Write> {
         let delete = |key| Write::Delete { key };
-        let mut writes = vec![delete(keys::node_key(node)), delete(keys::stamp_key(node))];
+        let master_keys = format!("{}{node}", keys::NODE_MASTER_KEYS);
+        let mut writes = Vec::from([keys::node_key(node), keys::stamp_key(node), master_keys].map(delete));
         if !self.role.stores() {
-            writes.extend([keys::cookie_key(self.cookie), format!("{}{node}", keys::NODE_MASTER_KEYS)].map(delete));
+            writes.push(delete(keys::cookie_key(self.cookie)));
+        }
+        if self.role.serves() {
             let id = self.usage_id.unwrap_or(node).0.to_string();
             writes.push(Write::Put { key: format!("{}{id}", keys::FREE_USAGE_IDS), value: id.into() });
         }

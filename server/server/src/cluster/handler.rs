@@ -282,12 +282,12 @@ async fn create_node(meta: &MetaHandle, request: &JoinRequest) -> Result<NodeId,
     let node = NodeId(first + 1);
     let free = MetaRequest::Range { prefix: keys::FREE_USAGE_IDS.to_owned(), after: None, limit: 1 };
     let MetaResponse::Range { items, .. } = meta.request(free).await else { return Err(META_UNAVAILABLE.to_owned()) };
-    let usage_id = items.first().filter(|_| !request.role.stores()).and_then(|(_, id)| parse_node(&id.value).ok());
+    let usage_id = items.first().filter(|_| request.role.serves()).and_then(|(_, id)| parse_node(&id.value).ok());
     match meta.request(create_node_txn(node, request, usage_id, Vec::new())).await {
         MetaResponse::Committed { .. } => Ok(node),
         // I1: a concurrent request from the same node won.
         MetaResponse::Conflict { actual: Some(found), .. } => parse_node(&found.value),
-        MetaResponse::Conflict { .. } => Err("another broker is joining; retry later".to_owned()),
+        MetaResponse::Conflict { .. } => Err("another node is joining; retry later".to_owned()),
         other => Err(format!("cannot store the node record: {other:?}")),
     }
 }
@@ -357,16 +357,18 @@ mod tests {
     }
 
     #[test]
-    fn successive_brokers_share_one_usage_id_and_leave_nothing_else() {
+    fn successive_nodes_share_one_usage_id_and_leave_only_the_cookies_of_their_disks() {
         let mut store = MetaState::new();
-        for id in 4..9 {
+        let mut expected = BTreeSet::from(["/free-usage-ids/4".to_owned()]);
+        for (id, role) in (4..).zip([Broker, Broker, All, All, Broker]) {
             let node = NodeId(id);
-            let request = JoinRequest { cookie: id, role: Broker, ..JoinRequest::default() };
+            let request = JoinRequest { cookie: id, role, ..JoinRequest::default() };
             store.apply(&create_node_txn(node, &request, (id > 4).then_some(NodeId(4)), Vec::new()));
             assert_eq!(store.iter_prefix(keys::FREE_USAGE_IDS).count(), 0);
             let record = NodeRecord::decode(&store.get(&keys::node_key(node)).unwrap().value).unwrap();
             store.apply(&MetaRequest::Txn { compare: Vec::new(), writes: record.removal(node) });
-            assert_eq!(Vec::from_iter(store.iter_prefix("/").map(|(key, _)| key)), ["/free-usage-ids/4"]);
+            expected.extend(role.stores().then(|| keys::cookie_key(id)));
+            assert_eq!(BTreeSet::from_iter(store.iter_prefix("/").map(|(key, _)| key.to_string())), expected);
         }
     }
 }
