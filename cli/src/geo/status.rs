@@ -8,12 +8,13 @@ use client::clock;
 use client::exit::Failure;
 use client::geo::auto_failover::{Verdicts, verdicts_of, voter_status_with_verdicts};
 use client::geo::scope::Scope;
-use client::geo::topology;
 use client::geo::topology::Primaries;
+use client::geo::{emptied, topology};
 use client::http::HttpClient;
 use client::runtime::block_on;
 use parity::{
-    GatewayStatus, GeoStatus, Lag, NodeAddress, RemoteStatus, Verdict, format_bytes, format_duration, pluralize,
+    GatewayStatus, GeoStatus, Lag, MoveBlocker, NodeAddress, RemoteStatus, Verdict, format_bytes, format_duration,
+    pluralize,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -57,7 +58,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let access = args.common.api.access()?;
     let limit = usize::from(args.limit);
     let page = usize::from(args.page);
-    let (mut survey, node_error, primaries, voter) = block_on(async {
+    let (mut survey, node_error, primaries, voter, emptied) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
         let (mut survey, mut node_error) = gather(&access, &scope, limit * page).await?;
         while survey.unknown.topics() > 0 && node_error.is_none() && clock::now() < deadline {
@@ -69,8 +70,11 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         let primaries = topology::primaries(&http).await.ok();
         let covered =
             |primaries: Primaries| primaries.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Primaries>();
-        Ok((survey, node_error, primaries.map(covered), voter_status_with_verdicts(&http).await))
+        let voter = voter_status_with_verdicts(&http).await;
+        let emptied = emptied::list(&http).await.unwrap_or_default();
+        Ok((survey, node_error, primaries.map(covered), voter, emptied))
     })?;
+    let unserved = primaries.as_ref().and_then(|primaries| unserved_namespace(&survey, primaries, &emptied));
     let (witnesses, mut fenced, reported) =
         voter.map(|voter| (voter.witnesses, voter.fenced, voter.verdicts)).unwrap_or_default();
     let automatic = primaries.iter().flatten().filter(|(_, record)| record.auto_failover.is_some());
@@ -85,7 +89,8 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let is_complete = survey.is_complete() && node_error.is_none();
     if args.common.output.is_json() {
         let mut value = json!(survey);
-        value["isWell"] = json!(survey.is_healthy() && node_error.is_none() && fenced.is_empty());
+        let serves_all = fenced.is_empty() && unserved.is_none();
+        value["isWell"] = json!(survey.is_healthy() && node_error.is_none() && serves_all);
         value["fenced"] = json!(fenced);
         value["onlyHere"]["isComplete"] = json!(is_complete);
         value["homes"] = json!(primaries);
@@ -102,6 +107,9 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
                 .try_for_each(|line| term::output(line))?;
         }
     }
+    if let Some(reason) = unserved {
+        return Err(Failure::refused(reason));
+    }
     auto_failover::require_leases(&fenced)?;
     let unhealthy: Vec<&str> =
         survey.regions.iter().filter(|(_, remote)| !remote.is_well).map(|(name, _)| name.as_str()).collect();
@@ -113,6 +121,15 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         },
         (false, None) => Err(Failure::refused(format!("replication to {} is unhealthy", unhealthy.join(", ")))),
     }
+}
+
+/// The error for a namespace whose primary is this region, and whose data this region has lost. Its links show no lag.
+fn unserved_namespace(survey: &GeoStatus, primaries: &Primaries, emptied: &[NamespaceName]) -> Option<String> {
+    emptied.iter().find_map(|namespace| {
+        let primary = primaries.get(namespace)?.home.clone().filter(|home| home.as_str() == survey.region.as_str())?;
+        let blocker = MoveBlocker::PrimaryEmptied { primary };
+        Some(format!("namespace {namespace}: {blocker}\n  what to do: {}", blocker.remedy()))
+    })
 }
 
 /// Queries one node, then the others that it lists, and sums their surveys. If one of the others fails, its error is returned

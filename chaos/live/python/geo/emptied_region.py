@@ -75,6 +75,8 @@ def fail_over_by_hand(emptied: Site, standby: Site) -> None:
     assert emptied.http("GET", path)["home"] == emptied.name
     status, answer = emptied.ask("POST", f"/topics/{JOBS}", {"messages": [{"payload": "lost"}]})
     assert status >= 500 and "empty disks" in str(answer), (status, answer)
+    code, said = emptied.cli("geo", "status", "--namespace", MANUAL)
+    assert code == 1 and "geo failover --to STANDBY --accept-loss" in said, (code, said)
     refuses(standby, "geo switchover", "remove-region", emptied.name)
     standby.must("geo", "failover", "--namespace", MANUAL, "--to", standby.name, "--accept-loss")
     assert backlog(standby) == 1
