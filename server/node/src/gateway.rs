@@ -15,6 +15,7 @@
 //! **Out of scope**  Choosing the gateway (`membership`), frame semantics (`broker`, `link`), topic ownership (passed in).
 
 use api::io::RegionEvent;
+use base::error_text::LinkRefusal;
 use base::{NodeId, RegionName, TopicName};
 use link::link_number;
 use std::collections::{BTreeMap, BTreeSet};
@@ -226,6 +227,10 @@ impl Gateway {
                 }
                 // An unowned topic goes to this node's broker, which assigns an owner; the sender retries.
                 let node = owner(topic).unwrap_or(self.me);
+                // The view names an owner that has exited until its bundles are assigned again.
+                if self.lost.contains(&node) {
+                    return reject_link(&from, *link, &LinkRefusal::no_owner_text(topic, true), out); // I2
+                }
                 self.receiving.insert(key, LinkRoute { node, link: *link });
                 self.deliver(node, from, frame, out);
             }

@@ -154,6 +154,18 @@ fn i2_the_links_of_a_lost_node_end_on_the_other_side() {
 }
 
 #[test]
+fn i2_an_open_for_an_owner_that_is_already_lost_is_refused_at_once() {
+    let mut one = gateway();
+    effects_of(&mut one, |g, out| g.handle_node_down(TWO, out));
+    let open = RegionFrame::Open { link: link(7), topic: topic(), generation: StatedGeneration::FIRST, copy: None };
+    let effects = effects_of(&mut one, |g, out| g.handle_region_frame(west(), open, |_| Some(TWO), out));
+    let [GatewayEffect::Region { frame: RegionFrame::Refused { retry, .. }, .. }] = effects.as_slice() else {
+        panic!("the sender would wait for its timeout: {effects:?}")
+    };
+    assert!(retry);
+}
+
+#[test]
 fn a_former_gateway_drops_its_connections_and_routes() {
     let mut one = gateway();
     let moved = effects_of(&mut one, |g, out| g.set_gateway(Some(TWO), out));
