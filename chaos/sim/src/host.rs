@@ -199,6 +199,11 @@ impl Host {
         started.saturating_add(self.clocks.mono.true_time(deadline.0))
     }
 
+    /// The sum of all jumps of the wall clock.
+    pub(crate) fn wall_offset_ms(&self) -> i64 {
+        self.wall_offset_ms
+    }
+
     pub(crate) fn wall_jump(&mut self, by_ms: i64) {
         self.wall_offset_ms += by_ms;
     }

@@ -18,6 +18,8 @@ const OLD_DISKS_PERCENT: u64 = 40;
 /// The region returns before or after its successor takes over.
 const DOWN_FOR_MAX: Time = 8 * SECOND;
 const SWITCHOVER_INTERVAL: Time = 5 * SECOND;
+/// The skew up to which the server keeps its own clock.
+const CLOCK_SKEW_MAX_MS: i64 = 2_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Wipe {
@@ -98,11 +100,27 @@ impl World {
         self.restart_region(region, false);
     }
 
+    /// Does what `server::clock_sync` does before a node loads a topic: a clock that is far from the region's median is replaced by it.
+    /// A region that has lost its latest counters relies on that to use no ledger id or transaction id twice.
+    fn agree_on_time(&mut self, region: usize) {
+        let hosts = self.hosts_of(region);
+        let mut offsets: Vec<i64> = hosts.iter().map(|host| self.hosts[*host].wall_offset_ms()).collect();
+        offsets.sort_unstable();
+        let median = offsets[(offsets.len() - 1) / 2];
+        for host in hosts {
+            let correction = median - self.hosts[host].wall_offset_ms();
+            if correction.abs() > CLOCK_SKEW_MAX_MS {
+                self.hosts[host].wall_jump(correction);
+            }
+        }
+    }
+
     fn restart_region(&mut self, region: usize, has_snapshot: bool) {
         self.lost.remove(&region);
         self.history.returned_at = Some(self.now);
         // Its meters have gone back with its disks.
         self.history.usage.retain(|(of, _)| *of != region);
+        self.agree_on_time(region);
         for host in self.hosts_of(region) {
             if has_snapshot {
                 self.hosts[host].restore_with_region();
