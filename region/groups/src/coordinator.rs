@@ -23,8 +23,8 @@ use crate::consumer_requests;
 use crate::fencing;
 use crate::group::{Group, Step};
 use crate::limits::{
-    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION,
-    OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX, WAITING_MAX,
+    EMPTY_RETENTION, EXISTING_GROUPS_RESERVE_BYTES, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX,
+    OFFSETS_RETENTION, OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX, WAITING_MAX,
 };
 use crate::member::MemberIds;
 use crate::offsets::{Offsets, PendingOffsets, row_bytes};
@@ -367,8 +367,12 @@ impl Coordinator {
     /// Removes a group for one step, or makes a new one; [`Self::finish`] puts it back.
     fn take(&mut self, name: &str, now: Now) -> (Box<Slot>, Step) {
         let found = self.groups.remove(name);
-        let has_room = found.is_some() || self.groups.len() < GROUPS_MAX;
-        let room = if has_room { NAMESPACE_BYTES_MAX.saturating_sub(self.bytes) } else { 0 };
+        let bytes_max = match found {
+            Some(_) => NAMESPACE_BYTES_MAX + EXISTING_GROUPS_RESERVE_BYTES,
+            None if self.groups.len() < GROUPS_MAX => NAMESPACE_BYTES_MAX,
+            None => 0,
+        };
+        let room = bytes_max.saturating_sub(self.bytes);
         let account = self.memory.account().clone();
         let growth = membership(found.is_some());
         let slot = found.unwrap_or_else(|| Slot::new(Group::default(), self.opened, 0));

@@ -484,6 +484,24 @@ fn limits_refuse_growth() {
 }
 
 #[test]
+fn abandoned_groups_do_not_lock_out_an_existing_one() {
+    let mut f = Fixture::new();
+    let existing = f.group.clone();
+    f.call(commit(&Member::default(), -1, &["t"], 5)).unwrap();
+    let topics: Vec<String> = (0..1_000).map(|number| format!("{number:0200}")).collect();
+    let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
+    for number in 0..200 {
+        f.group = format!("abandoned-{number}");
+        f.call(commit(&Member::default(), -1, &topics, 1)).unwrap();
+    }
+    assert_eq!(f.call(commit(&Member::default(), -1, &topics[..1], 1)), each(&[Err(Full)]));
+
+    f.group = existing;
+    let members = f.form(vec![dynamic()]);
+    assert_eq!(f.call(commit(&members[0], 1, &topics[..1], 6)), each(&[Ok(())]));
+}
+
+#[test]
 fn a_tenant_at_its_quota_rejoins_commits_and_deletes_but_adds_nothing() {
     let mut f = Fixture::new();
     let account = Account::default();
