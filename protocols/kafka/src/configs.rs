@@ -70,7 +70,7 @@ fn names(scope: &Scope, kind: i8) -> Fallible<BTreeSet<StrBytes>> {
     let scope = scope.clone();
     match kind {
         TOPIC => metadata::topic_names(&scope)
-            .map(move |names| Ok(names.into_iter().filter(|name| scope.topic(name).is_ok()).collect())),
+            .map(move |names| Ok(names?.into_iter().filter(|name| scope.topic(name).is_ok()).collect())),
         BROKER => metadata::describe_cluster(&scope, &Default::default())
             .map(|cluster| Ok(cluster.brokers.iter().map(|one| StrBytes::from(one.broker_id.0.to_string())).collect())),
         GROUP => group::names(&scope),

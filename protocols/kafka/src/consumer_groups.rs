@@ -12,7 +12,6 @@ use api::group::consumer::{
 };
 use api::group::{GroupError, GroupOp, GroupReply};
 use api::topic_id::TopicId;
-use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
@@ -136,9 +135,7 @@ fn match_topics(scope: &Scope, regex: String) -> Fallible<RegexMatch> {
     scope.list(Some(regex.clone())).map(move |event| match event {
         Some(ClientEvent::NamespaceTopics { is_filtered: false, .. }) => Err(too_complex()),
         Some(ClientEvent::NamespaceTopics { names, .. }) => {
-            let parsed = names.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
-            let mut topics: BTreeSet<_> = parsed.map(|topic| topic.partitioned().local().to_owned()).collect();
-            topics.retain(|name| scope.topic(name).is_ok());
+            let topics = names.into_iter().flatten().filter(|name| scope.topic(name).is_ok()).collect();
             Ok(RegexMatch { regex, topics })
         }
         Some(ClientEvent::Rejected { code: ErrorCode::InvalidName, text, .. }) => {

@@ -8,7 +8,7 @@ use crate::consumer_groups;
 use crate::fetch::Fetcher;
 use crate::frame::{Header, Request, Response};
 use crate::produce::{Producers, Receipt};
-use crate::scope::Scope;
+use crate::scope::{Fallible, Scope};
 use crate::share::{self, ShareSession};
 use crate::task::{Effect, LOCAL, Output, Reply, Task, Tasks};
 use crate::transactions::{self, listing};
@@ -181,13 +181,21 @@ fn encoded<R: Encodable + Send + 'static>(header: Header, task: Task<R>) -> Task
     task.map(move |response| header.respond(&response))
 }
 
+/// For a response that has no field for this error. An empty one would be a wrong answer, so the connection is closed, and the client
+/// asks again.
+fn encoded_or_closed<R: Encodable + Send + 'static>(header: Header, task: Fallible<R>) -> Task<Response> {
+    task.map(move |response| header.respond(&response.map_err(|error| error.text)?))
+}
+
 fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> {
     let header = request.header;
     let version = request.header.version;
     Ok(match header.key {
         ApiKey::ApiVersions => Task::Done(api_versions(request)),
-        ApiKey::Metadata => encoded(header, metadata::metadata(scope, request.decode()?, version)),
-        ApiKey::DescribeTopicPartitions => encoded(header, crate::topic_pages::describe(scope, request.decode()?)),
+        ApiKey::Metadata => encoded_or_closed(header, metadata::metadata(scope, request.decode()?, version)),
+        ApiKey::DescribeTopicPartitions => {
+            encoded_or_closed(header, crate::topic_pages::describe(scope, request.decode()?))
+        }
         ApiKey::DescribeCluster => encoded(header, metadata::describe_cluster(scope, &request.decode()?)),
         ApiKey::FindCoordinator => encoded(header, metadata::find_coordinator(scope, request.decode()?, version)),
         ApiKey::OffsetForLeaderEpoch => encoded(header, epochs::end_offsets(scope, request.decode()?)),
@@ -250,11 +258,13 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
 fn cluster_task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> {
     let header = request.header;
     Ok(match header.key {
-        ApiKey::AlterPartitionReassignments => encoded(header, reassignments::reassign(scope, request.decode()?)),
+        ApiKey::AlterPartitionReassignments => {
+            encoded_or_closed(header, reassignments::reassign(scope, request.decode()?))
+        }
         ApiKey::ListPartitionReassignments => encoded(header, reassignments::list_reassignments(&request.decode()?)),
         ApiKey::DescribeLogDirs => encoded(header, log_dirs::describe(scope, request.decode()?)),
-        ApiKey::AlterReplicaLogDirs => encoded(header, log_dirs::alter(scope, request.decode()?)),
-        ApiKey::ElectLeaders => encoded(header, placement::elect(scope, request.decode()?)),
+        ApiKey::AlterReplicaLogDirs => encoded_or_closed(header, log_dirs::alter(scope, request.decode()?)),
+        ApiKey::ElectLeaders => encoded_or_closed(header, placement::elect(scope, request.decode()?)),
         ApiKey::DescribeQuorum => encoded(header, quorum::describe(scope, &request.decode()?)),
         ApiKey::UpdateFeatures => Task::Done(header.respond(&apis::update_features(request.decode()?))),
         ApiKey::ListConfigResources => encoded(header, configs::list(scope, request.decode()?, header.version)),

@@ -85,6 +85,12 @@ impl From<BrokerError> for Error {
     }
 }
 
+/// Java's client never retries after `SaslAuthenticationFailed`, not even with another broker. So only wrong credentials get it.
+pub(crate) fn of_login((code, text): BrokerError) -> Error {
+    let is_final = matches!(code, ErrorCode::Unauthenticated | ErrorCode::Unauthorized);
+    Error::new(if is_final { Code::SaslAuthenticationFailed } else { Code::BrokerNotAvailable }, text)
+}
+
 /// The error of a transaction coordinator. Older versions of each request lack `PRODUCER_FENCED`.
 pub(crate) fn of_txn_coordinator((code, text): BrokerError, knows_fenced: bool) -> Error {
     let kind = match code {

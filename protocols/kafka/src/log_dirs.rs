@@ -2,7 +2,7 @@
 //! with the replicas that Metadata lists for it.
 
 use crate::placement::Placement;
-use crate::scope::{self, Scope};
+use crate::scope::{self, Fallible, Scope};
 use crate::task::{AdminMethod, Task};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::alter_replica_log_dirs_response::{
@@ -26,7 +26,7 @@ pub(crate) fn describe(scope: &Scope, request: DescribeLogDirsRequest) -> Task<D
     let topics = scope::nodes(scope.namespace.clone()).then(|list| match list {
         // Metadata lists no replica on a node of a standby region.
         Ok(list) if list.region != list.own_region => Task::Done(Ok(Vec::new())),
-        _ => sizes.and_then(|sizes| placement.map(move |placement| Ok(own_replicas(placement, &sizes)))),
+        _ => sizes.and_then(|sizes| placement.map(move |placement| Ok(own_replicas(placement?, &sizes)))),
     });
     topics.map(|topics| {
         let directory = DescribeLogDirsResult::default().with_log_dir(DIRECTORY.into());
@@ -56,11 +56,12 @@ fn own_replicas(Placement { own, topics }: Placement, sizes: &Value) -> Vec<Desc
 }
 
 /// Succeeds only for a replica that is already in place.
-pub(crate) fn alter(scope: &Scope, request: AlterReplicaLogDirsRequest) -> Task<AlterReplicaLogDirsResponse> {
+pub(crate) fn alter(scope: &Scope, request: AlterReplicaLogDirsRequest) -> Fallible<AlterReplicaLogDirsResponse> {
     let selected =
         request.dirs.iter().flat_map(|dir| &dir.topics).map(|one| (one.name.clone(), one.partitions.clone()));
     let placement = Placement::load(scope, Some(selected.collect()));
     placement.map(move |placement| {
+        let placement = placement?;
         let moves = request.dirs.iter().flat_map(|dir| dir.topics.iter().map(move |topic| (dir.path.as_str(), topic)));
         let results = moves.map(|(path, topic)| {
             let partitions = topic.partitions.iter().map(|index| {
@@ -76,6 +77,6 @@ pub(crate) fn alter(scope: &Scope, request: AlterReplicaLogDirsRequest) -> Task<
                 .with_topic_name(topic.name.clone())
                 .with_partitions(partitions.collect())
         });
-        AlterReplicaLogDirsResponse::default().with_results(results.collect())
+        Ok(AlterReplicaLogDirsResponse::default().with_results(results.collect()))
     })
 }

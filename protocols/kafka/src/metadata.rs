@@ -202,27 +202,28 @@ pub(crate) fn check_primary(scope: Scope, waited: Duration) -> Task<()> {
     })
 }
 
-pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {
+/// Fails only if all topics are requested, and cannot be listed.
+pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Fallible<MetadataResponse> {
     let of_cluster =
         authorized_operations(scope, request.include_cluster_authorized_operations.then_some(NamedResource::Namespace));
     let wants_topic_operations = request.include_topic_authorized_operations;
     let response = brokers_and_topics(scope, request, version);
     let response = of_cluster
-        .then(|operations| response.map(move |response| response.with_cluster_authorized_operations(operations)));
+        .then(|operations| response.map(move |response| Ok(response?.with_cluster_authorized_operations(operations))));
     if !wants_topic_operations {
         return response;
     }
     let scope = scope.clone();
-    response.then(move |mut response| {
+    response.and_then(move |mut response| {
         let topics = std::mem::take(&mut response.topics).into_iter().map(|topic| {
             let resource = topic.name.as_ref().map(|name| NamedResource::Topic(name.to_string()));
             authorized_operations(&scope, resource).map(|operations| topic.with_topic_authorized_operations(operations))
         });
-        Task::all(topics).map(|topics| response.with_topics(topics))
+        Task::all(topics).map(|topics| Ok(response.with_topics(topics)))
     })
 }
 
-fn brokers_and_topics(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {
+fn brokers_and_topics(scope: &Scope, request: MetadataRequest, version: i16) -> Fallible<MetadataResponse> {
     let scope = scope.clone();
     Cluster::load(&scope).then(move |cluster| {
         let names_topics = request.topics.as_ref().is_some_and(|topics| !topics.is_empty());
@@ -235,26 +236,27 @@ fn brokers_and_topics(scope: &Scope, request: MetadataRequest, version: i16) -> 
                 let ids: BTreeSet<_> = identified.into_iter().map(|topic| topic.topic_id).collect();
                 let find = if request.allow_auto_topic_creation { Scope::existing_or_new } else { Scope::existing };
                 let named = names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster));
-                Task::all(named.chain(ids.into_iter().map(|id| topic_by_id(&scope, id, version, Arc::clone(&cluster)))))
+                let identified = ids.into_iter().map(|id| topic_by_id(&scope, id, version, Arc::clone(&cluster)));
+                Task::all(named.chain(identified)).map(Ok)
             }
         };
         topics.map(move |topics| {
             let extra = cluster.extra.iter().chain(cluster.down.iter().filter(|_| names_topics));
-            MetadataResponse::default()
+            Ok(MetadataResponse::default()
                 .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker).chain(extra).cloned().collect())
                 .with_cluster_id(Some(cluster.id.clone()))
                 .with_controller_id(cluster.own)
-                .with_topics(topics)
+                .with_topics(topics?))
         })
     })
 }
 
 /// A role that may not list the namespace sees no topics, as in Kafka.
-pub(crate) fn topic_names(scope: &Scope) -> Task<BTreeSet<StrBytes>> {
-    scope.list(None).map(|event| {
-        let Some(ClientEvent::NamespaceTopics { names, .. }) = event else { return BTreeSet::new() };
-        let parsed = names.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
-        parsed.map(|topic| topic.partitioned().local().to_owned().into()).collect()
+pub(crate) fn topic_names(scope: &Scope) -> Fallible<BTreeSet<StrBytes>> {
+    scope.list(None).map(|event| match event {
+        Some(ClientEvent::NamespaceTopics { names, .. }) => Ok(names.into_iter().flatten().map(Into::into).collect()),
+        Some(ClientEvent::Rejected { code: api::event::ErrorCode::Unauthorized, .. }) => Ok(BTreeSet::new()),
+        other => Err(scope::rejection(other)),
     })
 }
 
@@ -264,10 +266,11 @@ pub(crate) fn is_listed(topic: &MetadataResponseTopic) -> bool {
     hidden.iter().all(|kind| kind.code() != topic.error_code)
 }
 
-fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Task<Vec<MetadataResponseTopic>> {
-    let described = topic_names(&scope)
-        .then(move |names| Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name, &cluster))));
-    described.map(|topics| topics.into_iter().filter(is_listed).collect())
+fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Fallible<Vec<MetadataResponseTopic>> {
+    topic_names(&scope).and_then(move |names| {
+        let described = Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name, &cluster)));
+        described.map(|topics| Ok(topics.into_iter().filter(is_listed).collect()))
+    })
 }
 
 fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> Task<MetadataResponseTopic> {

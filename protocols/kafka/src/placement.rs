@@ -1,8 +1,7 @@
 //! The leaders and replicas of selected partitions, as Metadata shows them to the caller; and ElectLeaders.
 
 use crate::metadata;
-use crate::scope::Scope;
-use crate::task::Task;
+use crate::scope::{Fallible, Scope};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -24,7 +23,7 @@ pub(crate) struct Placement {
 
 impl Placement {
     /// `None` selects all partitions that the caller may describe.
-    pub(crate) fn load(scope: &Scope, selected: Option<Vec<(TopicName, Vec<i32>)>>) -> Task<Self> {
+    pub(crate) fn load(scope: &Scope, selected: Option<Vec<(TopicName, Vec<i32>)>>) -> Fallible<Self> {
         let is_selective = selected.is_some();
         let mut wanted = BTreeMap::<TopicName, BTreeSet<i32>>::new();
         selected.into_iter().flatten().for_each(|(name, indexes)| wanted.entry(name).or_default().extend(indexes));
@@ -33,6 +32,7 @@ impl Placement {
             .with_topics(is_selective.then(|| names.collect()))
             .with_allow_auto_topic_creation(false);
         metadata::metadata(scope, query, MetadataRequest::VERSIONS.max).map(move |found| {
+            let found = found?;
             let topics = found.topics.into_iter().map(|topic| {
                 let name = topic.name.unwrap_or_default();
                 let mut all: Partitions =
@@ -41,7 +41,7 @@ impl Placement {
                 let missing = Code::try_from_code(topic.error_code).unwrap_or(Code::UnknownTopicOrPartition);
                 (name, indexes.iter().map(|index| (*index, all.remove(index).unwrap_or(Err(missing)))).collect())
             });
-            Self { own: found.controller_id, topics: topics.collect() }
+            Ok(Self { own: found.controller_id, topics: topics.collect() })
         })
     }
 
@@ -52,7 +52,7 @@ impl Placement {
 }
 
 /// The leader is always the preferred replica, and the lookup has given a partition without one its owner, if it can have any.
-pub(crate) fn elect(scope: &Scope, request: ElectLeadersRequest) -> Task<ElectLeadersResponse> {
+pub(crate) fn elect(scope: &Scope, request: ElectLeadersRequest) -> Fallible<ElectLeadersResponse> {
     let leaderless = match request.election_type {
         PREFERRED_ELECTION => Code::PreferredLeaderNotAvailable,
         _ => Code::EligibleLeadersNotAvailable,
@@ -60,7 +60,7 @@ pub(crate) fn elect(scope: &Scope, request: ElectLeadersRequest) -> Task<ElectLe
     let is_selective = request.topic_partitions.is_some();
     let selected = request.topic_partitions.map(|all| all.into_iter().map(|one| (one.topic, one.partitions)).collect());
     Placement::load(scope, selected).map(move |placement| {
-        let topics = placement.topics.into_iter().map(|(name, partitions)| {
+        let topics = placement?.topics.into_iter().map(|(name, partitions)| {
             let results = partitions.into_iter().filter_map(|(index, found)| {
                 let code = match found {
                     // As in Kafka, an election of all partitions reports only those that need one.
@@ -77,6 +77,6 @@ pub(crate) fn elect(scope: &Scope, request: ElectLeadersRequest) -> Task<ElectLe
             });
             ReplicaElectionResult::default().with_topic(name).with_partition_result(results.collect())
         });
-        ElectLeadersResponse::default().with_replica_election_results(topics.collect())
+        Ok(ElectLeadersResponse::default().with_replica_election_results(topics.collect()))
     })
 }

@@ -29,11 +29,11 @@ pub(crate) fn list_reassignments(_: &ListPartitionReassignmentsRequest) -> Task<
 pub(crate) fn reassign(
     scope: &Scope,
     request: AlterPartitionReassignmentsRequest,
-) -> Task<AlterPartitionReassignmentsResponse> {
+) -> Fallible<AlterPartitionReassignmentsResponse> {
     let indexes = |topic: &ReassignableTopic| topic.partitions.iter().map(|one| one.partition_index).collect();
     let selected = request.topics.iter().map(|topic| (topic.name.clone(), indexes(topic))).collect();
     let scope = scope.clone();
-    Placement::load(&scope, Some(selected)).then(move |placement| apply(&scope, request.topics, &placement))
+    Placement::load(&scope, Some(selected)).and_then(move |placement| apply(&scope, request.topics, &placement).map(Ok))
 }
 
 fn apply(

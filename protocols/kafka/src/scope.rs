@@ -7,7 +7,7 @@ use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation, coordinator_topic};
 use api::nodes::NodeList;
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
-use api::request::{ClientRequest, ListNamespaceRequest};
+use api::request::{ClientRequest, ListNamespaceRequest, ListingStyle};
 use api::share_group::ShareOp;
 use api::topic_id::{FoundTopic, TopicId, TopicQuery};
 use base::{Domain, NamespaceName, TopicName};
@@ -111,19 +111,18 @@ impl Scope {
         })
     }
 
-    /// Lists the full names of the topics, each partition separately. A pattern selects by local name.
+    /// Lists the names of the topics that match the pattern, if there is one.
     pub(crate) fn list(&self, pattern: Option<String>) -> Task<Option<ClientEvent>> {
-        let namespace = self.namespace.to_string();
-        let domains = &[Domain::Persistent];
-        let list = move |request_id| ListNamespaceRequest {
-            request_id,
-            namespace,
-            domains,
-            is_pattern_local: pattern.is_some(),
+        let request = ListNamespaceRequest {
+            request_id: 0,
+            namespace: self.namespace.to_string(),
+            domains: &[Domain::Persistent],
+            style: ListingStyle::LocalTopics,
             pattern,
             known_hash: None,
         };
-        call(|id| ClientRequest::ListNamespace(Box::new(list(id))))
+        let with_id = move |request_id| ListNamespaceRequest { request_id, ..request.clone() };
+        throttled(move |id| ClientRequest::ListNamespace(Box::new(with_id(id))), RETRIES_MAX)
     }
 
     pub(crate) fn group(&self, group: &str, op: GroupOp) -> Task<Result<GroupReply, GroupError>> {
@@ -259,7 +258,7 @@ pub(crate) fn call(request: impl FnOnce(u64) -> ClientRequest + Send + 'static) 
     })
 }
 
-/// A call that counts against the lookup rate. One request of a client needs many, so it waits for quota instead of failing.
+/// A call that counts against the lookup rate, or against the listings that may wait. One request of a client needs many, so it waits for quota instead of failing.
 fn throttled(
     request: impl Fn(u64) -> ClientRequest + Clone + Send + 'static,
     retries: u32,
@@ -271,7 +270,8 @@ fn throttled(
             Some(ClientEvent::Offsets(response)) => response.outcome.as_ref().err(),
             _ => None,
         };
-        let is_throttled = matches!(error, Some((ErrorCode::LookupThrottled, _)));
+        let is_throttled = matches!(error, Some((ErrorCode::LookupThrottled, _)))
+            || matches!(event, Some(ClientEvent::Rejected { code: ErrorCode::TooMany, .. }));
         if retries == 0 || !is_throttled || base::seeded::is_active("KafkaLookupQuotaNotAwaited") {
             return Task::Done(event);
         }

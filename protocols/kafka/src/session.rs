@@ -20,7 +20,7 @@ use crate::frame::{Header, LENGTH_BYTES, OWN_BUFFER_BYTES, Request, Response};
 use crate::login::{Login, MECHANISMS, Mechanism, SaslStep};
 use crate::scope::Scope;
 use crate::task::{AdminReply, Effect, Output, Reply};
-use api::event::{ClientEvent, ErrorCode};
+use api::event::ClientEvent;
 use api::request::ClientRequest;
 use auth::{ScramFirst, ScramVerifiers};
 use base::{Mono, earliest};
@@ -184,17 +184,12 @@ impl Session {
                 self.send_challenge(first, verifiers, reply);
             }
             (Phase::Authenticating(login), ClientEvent::ConnectionError { code, text }) => {
-                // Java's client never retries after `SaslAuthenticationFailed`, not even with another broker.
-                let code = match code {
-                    ErrorCode::NotReady => Code::BrokerNotAvailable,
-                    _ => Code::SaslAuthenticationFailed,
-                };
                 let reply = login.reply;
-                self.send_login_response(reply, Err(Error::new(code, text)));
+                self.send_login_response(reply, Err(errors::of_login((code, text))));
             }
-            (Phase::AwaitingVerifiers(_, reply), ClientEvent::ConnectionError { text, .. }) => {
+            (Phase::AwaitingVerifiers(_, reply), ClientEvent::ConnectionError { code, text }) => {
                 let reply = *reply;
-                self.answer_login(reply, Err(text));
+                self.send_login_response(reply, Err(errors::of_login((code, text))));
             }
             (_, event) => match (&mut self.dispatcher, event) {
                 (Some(_), ClientEvent::ConnectionError { text, .. }) => self.close(text),

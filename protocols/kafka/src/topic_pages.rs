@@ -1,7 +1,7 @@
 //! DescribeTopicPartitions: the topics of Metadata, in pages.
 
 use crate::metadata;
-use crate::scope::Scope;
+use crate::scope::{Fallible, Scope};
 use crate::task::Task;
 use kafka_protocol::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
@@ -17,16 +17,16 @@ const PARTITIONS_MAX: usize = 2_000;
 pub(crate) fn describe(
     scope: &Scope,
     request: DescribeTopicPartitionsRequest,
-) -> Task<DescribeTopicPartitionsResponse> {
+) -> Fallible<DescribeTopicPartitionsResponse> {
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
     let scope = scope.clone();
     let start = request.cursor.unwrap_or_default();
     let wants_all = request.topics.is_empty();
     let names = match wants_all {
         true => metadata::topic_names(&scope),
-        false => Task::Done(request.topics.into_iter().map(|topic| topic.name.0).collect()),
+        false => Task::Done(Ok(request.topics.into_iter().map(|topic| topic.name.0).collect())),
     };
-    names.then(move |mut names| {
+    names.and_then(move |mut names: std::collections::BTreeSet<_>| {
         // Every topic has a partition, so no later topic fits on this page.
         let mut names = names.split_off(&start.topic_name.0).into_iter();
         let wanted =
@@ -36,13 +36,14 @@ pub(crate) fn describe(
             .with_allow_auto_topic_creation(false)
             .with_include_topic_authorized_operations(true);
         let next = names.next().map(|name| Cursor::default().with_topic_name(name.into()));
-        metadata::metadata(&scope, query, MetadataRequest::VERSIONS.max).map(move |mut found| {
+        metadata::metadata(&scope, query, MetadataRequest::VERSIONS.max).map(move |found| {
+            let mut found = found?;
             found.topics.retain(|topic| !wants_all || metadata::is_listed(topic));
             if let Some(first) = found.topics.first_mut().filter(|first| first.name.as_ref() == Some(&start.topic_name))
             {
                 first.partitions.retain(|one| one.partition_index >= start.partition_index);
             }
-            page(found.topics, limit, next)
+            Ok(page(found.topics, limit, next))
         })
     })
 }

@@ -234,7 +234,7 @@ pub(crate) fn list_namespace(command: CommandGetTopicsOfNamespace) -> ClientRequ
         Mode::All => &[Domain::Persistent, Domain::NonPersistent],
     };
     ClientRequest::ListNamespace(Box::new(ListNamespaceRequest {
-        is_pattern_local: false,
+        style: api::request::ListingStyle::Partitions,
         request_id: command.request_id,
         namespace: command.namespace,
         domains,

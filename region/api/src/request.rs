@@ -148,6 +148,15 @@ pub struct ConnectRequest {
     pub is_proxy: bool,
 }
 
+/// The names in the response to a [`ListNamespaceRequest`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListingStyle {
+    /// Full names, one for each partition. They must fit in one frame.
+    Partitions,
+    /// Names without their tenant and namespace, one for each topic, without a limit. The pattern applies to these names.
+    LocalTopics,
+}
+
 /// Lists the topics of a namespace for a client that can filter them itself.
 #[derive(Clone, Debug)]
 pub struct ListNamespaceRequest {
@@ -156,8 +165,7 @@ pub struct ListNamespaceRequest {
     pub domains: &'static [Domain],
     /// Ignored if the broker cannot evaluate it.
     pub pattern: Option<String>,
-    /// The pattern applies to names without their tenant and namespace.
-    pub is_pattern_local: bool,
+    pub style: ListingStyle,
     /// The hash of the list that the client has.
     pub known_hash: Option<String>,
 }

@@ -385,3 +385,37 @@ fn the_reference_lists_exactly_the_supported_versions() {
     let apis = APIS.iter().map(|api| format!("{:?} {}–{}", api.key, api.versions.start(), api.versions.end()));
     assert_eq!(rows.collect::<Vec<_>>(), apis.collect::<Vec<_>>());
 }
+
+#[test]
+fn only_wrong_credentials_get_the_error_after_which_clients_give_up() {
+    for (code, expected) in [
+        (ErrorCode::Unauthenticated, Code::SaslAuthenticationFailed),
+        (ErrorCode::TooMany, Code::BrokerNotAvailable),
+        (ErrorCode::NotAllowed, Code::BrokerNotAvailable),
+        (ErrorCode::NotReady, Code::BrokerNotAvailable),
+    ] {
+        let mut session = session();
+        let header = Request::parse(frame(ApiKey::SaslAuthenticate, 0, &[0; 4])).unwrap().header;
+        session.log_in(Login::implicit(false), LoginReply::Framed(header));
+        run(&mut session);
+        let effects = event(&mut session, ClientEvent::ConnectionError { code, text: "no".to_owned() });
+        let [Effect::Write(response), Effect::Close(_)] = &effects[..] else { panic!("{code:?}") };
+        assert_eq!(response[8..10], expected.code().to_be_bytes(), "{code:?}");
+    }
+}
+
+#[test]
+fn a_listing_that_fails_closes_the_connection_instead_of_showing_no_topics() {
+    let mut session = active();
+    let mut effects = send(&mut session, &frame(ApiKey::Metadata, 1, &(-1_i32).to_be_bytes()));
+    let last = loop {
+        let request_id = match effects.pop().unwrap() {
+            Effect::Request(ClientRequest::ListNodes { request_id, .. }) => request_id,
+            Effect::Request(ClientRequest::ListNamespace(request)) => request.request_id,
+            last => break last,
+        };
+        let text = "not now".to_owned();
+        effects.extend(event(&mut session, ClientEvent::Rejected { request_id, code: ErrorCode::NotReady, text }));
+    };
+    assert!(matches!(last, Effect::Close(Some(reason)) if reason == "not now"));
+}

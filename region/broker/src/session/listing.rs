@@ -15,7 +15,7 @@ use crate::session::listing::topic_list::TopicList;
 use crate::session::listing::watchers::Watchers;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
+use api::request::{ListNamespaceRequest, ListTopicsRequest, ListingStyle, WatchTopicsRequest};
 use base::{Domain, Mono, NamespaceName, TopicName};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub(super) enum JobKind {
 pub(super) struct NameCollector {
     scan: NameScan,
     pattern: Option<TopicPattern>,
-    is_pattern_local: bool,
+    style: ListingStyle,
     names: BTreeSet<Arc<str>>,
     bytes: usize,
 }
@@ -66,14 +66,18 @@ impl NameCollector {
             // The client filters the list itself.
             Some((_, Err(PatternError::Unsupported(_)))) | None => None,
         };
-        Ok(Self { is_pattern_local: request.is_pattern_local, ..Self::new(namespace, request.domains, pattern) })
+        let mut collector = Self { style: request.style, ..Self::new(namespace, request.domains, pattern) };
+        if request.style == ListingStyle::LocalTopics {
+            collector.scan = collector.scan.with_first_partitions();
+        }
+        Ok(collector)
     }
 
     fn new(namespace: &NamespaceName, domains: &[Domain], pattern: Option<TopicPattern>) -> Self {
         Self {
             scan: NameScan::new(namespace, domains),
             pattern,
-            is_pattern_local: false,
+            style: ListingStyle::Partitions,
             names: BTreeSet::new(),
             bytes: 0,
         }
@@ -84,7 +88,7 @@ impl NameCollector {
         let sees_all = env.is_permitted(conn, Operation::ListTopics, Object::Namespace(self.scan.namespace()));
         while !env.router.out.work.is_spent() {
             let wanted = |name: &str| {
-                let local = name.rsplit('/').next().filter(|_| self.is_pattern_local);
+                let local = name.rsplit('/').next().filter(|_| self.style == ListingStyle::LocalTopics);
                 self.pattern.as_ref().is_none_or(|pattern| pattern.matches(local.unwrap_or(name)))
                     && (sees_all
                         || TopicName::parse(name)
@@ -94,12 +98,20 @@ impl NameCollector {
             let Some((names, units)) = batch.filter(|_| self.bytes <= bytes_max) else { return true };
             env.router.out.work.add(units * if sees_all { 1 } else { 2 });
             for name in names {
+                let name = match self.style {
+                    ListingStyle::Partitions => name,
+                    ListingStyle::LocalTopics => local_topic(&name).unwrap_or(name),
+                };
                 let bytes = name.len() + NAME_START_BYTES;
                 self.bytes += if self.names.insert(name) { bytes } else { 0 };
             }
         }
         false
     }
+}
+
+fn local_topic(full_name: &str) -> Option<Arc<str>> {
+    Some(TopicName::parse(full_name).ok()?.partitioned().local().into())
 }
 
 /// Continues a [`ListTopicsRequest`]; `None` when it needs another step. Its client cannot evaluate the pattern itself.
@@ -250,6 +262,16 @@ impl Listings {
                 found.insert(Box::new(NameCollector::start(namespace, request)?))
             }
         };
+        let request_id = request.request_id;
+        let is_filtered = found.pattern.is_some();
+        if request.style == ListingStyle::LocalTopics {
+            if !found.advance(conn, env, usize::MAX) {
+                return Ok(None);
+            }
+            env.router.out.work.add(found.names.len() as u64);
+            let names = Some(found.names.iter().map(ToString::to_string).collect());
+            return Ok(Some(ClientEvent::NamespaceTopics { request_id, names, hash: String::new(), is_filtered }));
+        }
         // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
         let sendable = env.router.core.options.message_bytes_max;
         let bytes_max = sendable as usize * if request.known_hash.is_some() { 2 } else { 1 };
@@ -257,8 +279,6 @@ impl Listings {
             return Ok(None);
         }
         env.router.out.work.add(found.names.len() as u64);
-        let request_id = request.request_id;
-        let is_filtered = found.pattern.is_some();
         let list = TopicList::new(std::mem::take(&mut found.names).into_iter().collect());
         let hash = list.hash().to_owned();
         if found.bytes <= bytes_max && request.known_hash.as_deref() == Some(list.hash()) {

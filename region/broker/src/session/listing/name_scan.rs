@@ -1,4 +1,4 @@
-//! A batched scan of a namespace's topic names: partitions individually, without system topics.
+//! A batched scan of a namespace's topic names: without system topics, and with partitions individually unless it is told otherwise.
 //!
 //! The directory may change between batches. A topic that exists throughout is found, a partition possibly twice.
 //!
@@ -26,13 +26,20 @@ enum Source {
 pub(super) struct NameScan {
     namespace: NamespaceName,
     sources: Vec<Source>,
+    /// Of each partitioned topic, the partitions that are found although they may not have been used yet.
+    partitions_max: u32,
 }
 
 impl NameScan {
     pub(super) fn new(namespace: &NamespaceName, domains: &[Domain]) -> Self {
         let sources =
             domains.iter().flat_map(|domain| [Source::Topics(*domain, None), Source::Partitioned(*domain, None)]);
-        Self { namespace: namespace.clone(), sources: sources.collect() }
+        Self { namespace: namespace.clone(), sources: sources.collect(), partitions_max: u32::MAX }
+    }
+
+    /// For a caller that needs only the topics.
+    pub(super) fn with_first_partitions(self) -> Self {
+        Self { partitions_max: 1, ..self }
     }
 
     pub(super) fn namespace(&self) -> &NamespaceName {
@@ -60,7 +67,9 @@ impl NameScan {
                 let seen = found.len();
                 let found = found.into_iter().filter(|(topic, _)| !topic.is_system());
                 let found = found.filter(|(topic, _)| wanted(&topic.with_partition(0).to_string()));
-                self.sources.extend(found.map(|(topic, partitions)| Source::Partitions(topic, 0..partitions)));
+                let partitions_max = self.partitions_max;
+                let source = |(topic, count): (_, u32)| Source::Partitions(topic, 0..count.min(partitions_max));
+                self.sources.extend(found.map(source));
                 (Vec::new(), seen)
             }
             Source::Partitions(topic, indexes) => {

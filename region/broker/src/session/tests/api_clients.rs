@@ -327,3 +327,28 @@ fn topics_with_backlogs_fill_the_window_in_turn() {
     served.sort_unstable();
     assert_eq!(served, [2, 3, 4]);
 }
+
+#[test]
+fn local_topics_are_listed_once_each_and_beyond_the_size_of_a_frame() {
+    let mut fixture = TestBroker::new(BrokerOptions { message_bytes_max: 1_000, ..options() }, |_| ());
+    let mut expected: Vec<_> = (0..100).map(|number| format!("a-rather-long-name-{number:03}")).collect();
+    for name in &expected {
+        let topic = base::TopicName::parse(&format!("persistent://acme/orders/{name}")).unwrap();
+        let record = tenancy::PartitionedRecord { partitions: 2_000, ..Default::default() };
+        fixture.put(tenancy::keys::partitioned_key(&topic), &record);
+    }
+    open(&mut fixture, 1);
+    produce(&mut fixture, 1);
+    expected.push(base::TopicName::parse(TOPIC).unwrap().local().to_owned());
+    let list = api::request::ListNamespaceRequest {
+        request_id: 5,
+        namespace: "acme/orders".to_owned(),
+        domains: &[base::Domain::Persistent],
+        pattern: None,
+        style: api::request::ListingStyle::LocalTopics,
+        known_hash: None,
+    };
+    let events = request(&mut fixture, 1, ClientRequest::ListNamespace(Box::new(list)));
+    let [ClientEvent::NamespaceTopics { names: Some(names), .. }] = &events[..] else { panic!("{events:?}") };
+    assert_eq!(*names, expected);
+}
