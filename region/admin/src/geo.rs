@@ -13,6 +13,7 @@ pub(crate) mod protection;
 pub(crate) mod readiness;
 pub(crate) mod removal;
 pub(crate) mod switchover;
+mod topic_scan;
 
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};

@@ -2,28 +2,31 @@
 //!
 //! **Tests**  `chaos/live/python/geo/exact_copies.py`.
 
-use super::switchover::query_all;
+use super::topic_scan::{Collector, scan};
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::json;
+use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminReply, TopicOp};
 use api::late::{LateOp, LateStatus};
+use base::TopicName;
 use std::collections::BTreeMap;
+
+impl Collector for BTreeMap<TopicName, Box<LateStatus>> {
+    fn add(&mut self, _: &Context<'_>, topic: TopicName, reply: AdminReply) -> Result<(), ApiError> {
+        let AdminReply::Late(status) = reply else { return Err(unexpected()) };
+        if *status != LateStatus::default() {
+            self.insert(topic, status);
+        }
+        Ok(())
+    }
+}
 
 /// Leaves out the topics without late messages.
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.known_namespace(context)?;
-    query_all(context, &namespace, TopicOp::Late(LateOp::List), |_, replies| {
-        let mut all = BTreeMap::new();
-        for (topic, reply) in replies {
-            let AdminReply::Late(status) = reply else { return Err(unexpected()) };
-            if *status != LateStatus::default() {
-                all.insert(topic, status);
-            }
-        }
-        Ok(Step::Reply(json(&all)))
-    })
+    let all: BTreeMap<TopicName, Box<LateStatus>> = BTreeMap::new();
+    scan(context, namespace, TopicOp::Late(LateOp::List), all, |_, all| Ok(Step::Reply(json(&all))))
 }
 
 pub(crate) fn resolve(context: &Context<'_>, call: Call) -> Next {

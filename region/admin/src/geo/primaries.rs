@@ -12,7 +12,7 @@
 
 use crate::HttpResponse;
 use crate::cluster::clusters;
-use crate::geo::switchover::query_all;
+use crate::geo::topic_scan::{Collector, scan};
 use crate::handler::access::is_operator;
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode_or_default, edit_record, purge, put_json};
@@ -206,13 +206,21 @@ fn ends_copies(change: &ChangeBody) -> bool {
     }
 }
 
+/// A topic that a region is still copying.
+struct FirstRejoin(Option<(TopicName, RegionName)>);
+
+impl Collector for FirstRejoin {
+    fn add(&mut self, _: &Context<'_>, topic: TopicName, reply: AdminReply) -> Result<(), ApiError> {
+        if let (None, AdminReply::Drain(mut drain)) = (&self.0, reply) {
+            self.0 = drain.rejoining.pop().map(|region| (topic, region));
+        }
+        Ok(())
+    }
+}
+
 /// I4
 fn await_rejoins(context: &Context<'_>, namespace: NamespaceName, deadline: Mono, then: Then<()>) -> Next {
-    query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
-        let rejoining = replies.into_iter().find_map(|(topic, reply)| match reply {
-            AdminReply::Drain(mut drain) => Some((topic, drain.rejoining.pop()?)),
-            _ => None,
-        });
+    scan(context, namespace.clone(), TopicOp::Drain, FirstRejoin(None), move |context, FirstRejoin(rejoining)| {
         let Some((topic, region)) = rejoining else { return then(context, ()) };
         if context.now.mono >= deadline {
             let reason = format!(

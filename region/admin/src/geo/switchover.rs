@@ -2,29 +2,50 @@
 //!
 //! Queries all topics of the namespace, whichever nodes serve them, and sums the replies.
 
+use super::topic_scan::{Collector, scan};
 use crate::handler::call::Call;
-use crate::handler::commands::{query_each, unexpected};
+use crate::handler::commands::unexpected;
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::json;
+use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminReply, TopicDrain, TopicOp};
-use base::{Domain, NamespaceName, RegionName, TopicName};
+use base::{NamespaceName, RegionName, TopicName};
 use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
 use std::collections::BTreeMap;
 
 /// Maximum reasons listed in a response.
 const REASONS_MAX: usize = 10;
 
-/// Runs `op` on every topic, skipping those deleted meanwhile.
-pub(super) fn query_all(
-    context: &Context<'_>,
-    namespace: &NamespaceName,
-    op: TopicOp,
-    then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
-) -> Next {
-    let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
-    topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
-    topics.retain(|topic| !tenancy::is_temporary_topic(topic) && !tenancy::ServiceTopic::is_peers(topic));
-    query_each(topics, &op, then)
+/// The sum of the topics' replies to [`TopicOp::Drain`].
+struct DrainSum {
+    /// The target of a switchover.
+    to: Option<RegionName>,
+    status: DrainStatus,
+}
+
+impl Collector for DrainSum {
+    fn add(&mut self, context: &Context<'_>, topic: TopicName, reply: AdminReply) -> Result<(), ApiError> {
+        let AdminReply::Drain(mut one) = reply else { return Err(unexpected()) };
+        if tenancy::ServiceTopic::of(&topic).is_some() && context.core.primary_record(topic.namespace()).is_none() {
+            one.blockers.values_mut().for_each(|reason| *reason = separate_state(&topic, context));
+        }
+        add(&mut self.status, &topic, self.to.as_ref(), *one);
+        Ok(())
+    }
+}
+
+impl Collector for BTreeMap<RegionName, ReceivedStatus> {
+    fn add(&mut self, _: &Context<'_>, topic: TopicName, reply: AdminReply) -> Result<(), ApiError> {
+        let AdminReply::Heard(list) = reply else { return Err(unexpected()) };
+        for one in list {
+            let topic = topic.to_string();
+            let up_to = one.up_to.to_string();
+            let Some(heard) = self.get_mut(&one.from) else { continue };
+            heard.last_heard_ms = heard.last_heard_ms.max(one.stored_ms);
+            heard.rejoining.extend(one.is_rejoining.then(|| topic.clone()));
+            heard.topics.push(ReceivedTopic { topic, up_to: Some(up_to), stored_ms: one.stored_ms });
+        }
+        Ok(())
+    }
 }
 
 fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: TopicDrain) {
@@ -93,39 +114,26 @@ pub(crate) fn drain_status(
     namespace: NamespaceName,
     then: impl FnOnce(&Context<'_>, DrainStatus) -> Next + Send + 'static,
 ) -> Next {
-    query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
-        let to = context.directory().primary(&namespace).and_then(|record| record.to.as_ref());
-        let mut sum = DrainStatus { drained: true, ..DrainStatus::default() };
-        for (topic, reply) in replies {
-            let AdminReply::Drain(mut one) = reply else { return Err(unexpected()) };
-            if tenancy::ServiceTopic::of(&topic).is_some() && context.core.primary_record(&namespace).is_none() {
-                one.blockers.values_mut().for_each(|reason| *reason = separate_state(&topic, context));
-            }
-            add(&mut sum, &topic, to, *one);
-        }
-        then(context, sum)
+    let to = target_of(context, &namespace);
+    let sum = DrainSum { to, status: DrainStatus { drained: true, ..DrainStatus::default() } };
+    scan(context, namespace.clone(), TopicOp::Drain, sum, move |context, mut sum| {
+        // The topics were judged for the target that the switchover had when the scan began.
+        sum.status.drained &= sum.to == target_of(context, &namespace);
+        then(context, sum.status)
     })
+}
+
+fn target_of(context: &Context<'_>, namespace: &NamespaceName) -> Option<RegionName> {
+    context.directory().primary(namespace).and_then(|record| record.to.clone())
 }
 
 pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.known_namespace(context)?;
-    query_all(context, &namespace.clone(), TopicOp::Heard, move |context, replies| {
+    let regions = context.directory().namespace(&namespace).map(|policies| policies.replication_clusters.clone());
+    let others = regions.into_iter().flatten().filter(|region| *region != context.core.options.region_name);
+    let all: BTreeMap<RegionName, ReceivedStatus> = others.map(|region| (region, ReceivedStatus::default())).collect();
+    scan(context, namespace, TopicOp::Heard, all, |context, mut all| {
         let core = context.core;
-        let regions = context.directory().namespace(&namespace).map(|policies| policies.replication_clusters.clone());
-        let others = regions.into_iter().flatten().filter(|region| *region != core.options.region_name);
-        let mut all: BTreeMap<RegionName, ReceivedStatus> =
-            others.map(|region| (region, ReceivedStatus::default())).collect();
-        for (topic, reply) in replies {
-            let AdminReply::Heard(list) = reply else { return Err(unexpected()) };
-            for one in list {
-                let topic = topic.to_string();
-                let up_to = one.up_to.to_string();
-                let Some(heard) = all.get_mut(&one.from) else { continue };
-                heard.last_heard_ms = heard.last_heard_ms.max(one.stored_ms);
-                heard.rejoining.extend(one.is_rejoining.then(|| topic.clone()));
-                heard.topics.push(ReceivedTopic { topic, up_to: Some(up_to), stored_ms: one.stored_ms });
-            }
-        }
         for (region, heard) in &mut all {
             let link = core.connection(region);
             heard.connected = link.is_up;

@@ -148,6 +148,22 @@ fn policies_list_the_topics_that_differ_from_their_namespace() {
 }
 
 #[test]
+fn a_large_namespace_is_drained_in_pages_that_count_each_topic_once() {
+    let mut fixture = fixture();
+    let drain = "/admin/v2/meridian/geo/drain/acme/orders";
+    let before = fixture.get(drain)["topics"].as_u64().unwrap();
+    for number in 0..1_100 {
+        fixture.ok(Put, &format!("/admin/v2/persistent/acme/orders/many-{number}"), "");
+    }
+    let id = fixture.start(Get, drain, "");
+    for _ in 0..2 {
+        assert!(fixture.response_to(id).is_none(), "it yields after each full page");
+        fixture.advance(std::time::Duration::from_millis(1));
+    }
+    assert_eq!(fixture.response_to(id).unwrap().json()["topics"], json!(before + 1_100));
+}
+
+#[test]
 fn a_plain_topic_with_a_partitioned_name_blocks_switchover_until_deleted() {
     let mut bed = fixture();
     let path = "/admin/v2/persistent/acme/orders/t";
