@@ -4,7 +4,7 @@
 //! `/metrics`.
 //!
 //! **Invariants**
-//! - I1  a metric has at most [`LABELS_MAX`] label sets.
+//! - I1  a metric whose samples are set one by one has at most [`LABELS_MAX`] label sets.
 //!
 //! **Out of scope**  The node's metrics (`admin::metrics`). No name may be in both: Prometheus rejects a duplicate family.
 
@@ -106,7 +106,7 @@ impl ServerMetrics {
         }
     }
 
-    /// Replaces all samples of a metric at once. The first ones are kept (I1).
+    /// Replaces all samples of a metric at once. The caller bounds their number.
     pub(crate) fn replace<'a, const N: usize>(
         &self,
         name: &'static str,
@@ -114,7 +114,7 @@ impl ServerMetrics {
         samples: impl Iterator<Item = ([(&'static str, &'a str); N], u64)>,
     ) {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
-        let samples = samples.take(LABELS_MAX).map(|(labels, value)| (self.format_labels(&labels), value as f64));
+        let samples = samples.map(|(labels, value)| (self.format_labels(&labels), value as f64));
         let family = Family { kind, help, samples: samples.collect() };
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
         if family.samples.is_empty() {

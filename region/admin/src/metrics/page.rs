@@ -67,7 +67,7 @@ impl MetricsPage {
             if self.shows_tenants() {
                 add_namespaces(&mut families, &cluster, &snapshot.batches, snapshot.options.metrics);
                 snapshot.tenants.add(&mut families, &cluster);
-                let groups_max = if snapshot.options.metrics.topic_level { GROUPS_MAX } else { FEW_GROUPS_MAX };
+                let groups_max = groups_max(snapshot.options.metrics);
                 self.groups
                     .iter()
                     .for_each(|groups| groups.add(&mut families, &cluster, &snapshot.batches, groups_max));
@@ -80,6 +80,15 @@ impl MetricsPage {
             node::add(&mut families, &cluster, snapshot, &self.usage);
         }
         families
+    }
+}
+
+/// A small limit on series also keeps the series of groups few, although they do not count towards it.
+fn groups_max(options: MetricsOptions) -> usize {
+    match options.series_max {
+        _ if !options.topic_level => FEW_GROUPS_MAX,
+        0 => GROUPS_MAX,
+        series_max => (series_max / 10).clamp(FEW_GROUPS_MAX, GROUPS_MAX),
     }
 }
 
