@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - B1  an unknown user takes as long as a wrong password and gets the same error.
 //! - B2  the work per attempt is bounded: passwords, salts and rounds have limits.
-//! - B3  a verified password costs one fast hash from then on; the total work for all other attempts is bounded.
+//! - B3  a password that was checked costs one fast hash from then on; the total work for all other attempts is bounded.
 //!
 //! The password cache and work budget use interior mutability, because HTTP requests hold only a shared reference to the broker.
 //! No lock is needed: only the broker's thread uses an authenticator, which the compiler enforces.
@@ -120,8 +120,10 @@ impl BasicUsers {
         self.users.contains_key(user)
     }
 
-    /// Returns the users whose lines were removed or changed. The cache stays, because its digests cover the stored hash.
+    /// Returns the users whose lines were removed or changed. Verified passwords stay cached, because their digests cover the
+    /// stored hash.
     pub(crate) fn reload(&mut self, new: Self) -> BTreeSet<String> {
+        self.cache.get_mut().forget_rejected();
         self.scram_models = new.scram_models;
         let old = std::mem::replace(&mut self.users, new.users);
         let ended = old.into_iter().filter(|(user, line)| self.users.get(user).is_none_or(|new| new.hash != line.hash));
@@ -145,6 +147,11 @@ impl BasicUsers {
         self.verify_with(data, peer, wall_ms, PasswordHash::matches)
     }
 
+    /// While logins wait for a password check, the others cannot use the budget that is open to all.
+    pub fn set_logins_waiting(&self, are_waiting: bool) {
+        self.work.borrow_mut().set_logins_waiting(are_waiting);
+    }
+
     /// Like `verify`, with the slow hash comparison injected as `matches`.
     fn verify_with(
         &self,
@@ -165,9 +172,13 @@ impl BasicUsers {
         let is_proven =
             line.verifiers().iter().any(|verifier| verifier.matches_client_key(password)) && known.is_some();
         if !is_proven && !self.cache.borrow().contains(user, &digest) {
+            if self.cache.borrow().was_rejected(user, &digest) {
+                return Err(AuthError::WrongPassword);
+            }
             self.work.borrow_mut().take(peer, line.rounds(password), wall_ms)?; // B3
             let is_correct = matches(line, password.as_bytes());
             if known.is_none() || !is_correct {
+                self.cache.borrow_mut().insert_rejected(user, &digest);
                 return Err(AuthError::WrongPassword);
             }
             self.cache.borrow_mut().insert(user, digest);
@@ -295,16 +306,18 @@ mod tests {
     }
 
     #[test]
-    fn a_cached_password_costs_no_rounds_and_a_wrong_one_always_does() {
+    fn each_password_is_hashed_once_for_each_name() {
         let users = two_users(VECTORS[4].1);
         let mut rounds = 0;
         for _ in 0..1000 {
             assert_eq!(log_in(&users, "alice:a", NOW_MS, &mut rounds).unwrap().role, "alice");
         }
         assert_eq!(rounds, 5000, "B3");
-        for data in ["alice:b", "alice:b", "bob:b", "carol:a", "carol:a"] {
+        for data in ["alice:b", "alice:c", "bob:b", "carol:a", "dave:a"] {
             rounds = 0;
-            assert_eq!(log_in(&users, data, NOW_MS, &mut rounds), Err(AuthError::WrongPassword), "{data}");
+            for _ in 0..3 {
+                assert_eq!(log_in(&users, data, NOW_MS, &mut rounds), Err(AuthError::WrongPassword), "{data}");
+            }
             assert_eq!(rounds, 5000, "B1: {data}");
         }
     }
@@ -315,8 +328,8 @@ mod tests {
         let mut rounds = 0;
         log_in(&users, "alice:a", NOW_MS, &mut rounds).unwrap();
         // A thousand attempts in 100 ms, with the hashing skipped.
-        let flood =
-            (0..1000).map(|n| users.verify_with(b"bob:wrong", PEER, NOW_MS + n / 10, |_, _| false).unwrap_err());
+        let guess = |n: u64| users.verify_with(format!("bob:wrong{n}").as_bytes(), PEER, NOW_MS + n / 10, |_, _| false);
+        let flood = (0..1000).map(|n| guess(n).unwrap_err());
         let (checked, others): (Vec<_>, Vec<_>) = flood.partition(|error| *error == AuthError::WrongPassword);
         assert!(others.iter().all(|error| *error == AuthError::PasswordThrottled));
         assert!((5..20).contains(&checked.len()), "{}", checked.len());
@@ -330,6 +343,18 @@ mod tests {
         assert_eq!(rounds, 5000, "a throttled attempt costs no rounds");
         assert!(log_in(&users, "alice:a", NOW_MS + 100, &mut rounds).is_ok());
         assert!(log_in(&users, "bob:a", NOW_MS + 1100, &mut rounds).is_ok(), "the budget has refilled a second later");
+    }
+
+    #[test]
+    fn a_rejected_password_is_accepted_once_the_file_has_it() {
+        let mut users = two_users(VECTORS[5].1);
+        assert_eq!(users.verify(b"bob:a", PEER, NOW_MS), Err(AuthError::WrongPassword));
+        assert_eq!(users.verify(b"carol:a", PEER, NOW_MS), Err(AuthError::WrongPassword));
+        // An unknown user is checked against the first line, which the new user happens to share.
+        let file = format!("alice:{0}\nbob:{1}\ncarol:{0}", VECTORS[6].1, VECTORS[4].1);
+        users.reload(BasicUsers::parse(&file).unwrap());
+        assert!(users.verify(b"bob:a", PEER, NOW_MS).is_ok());
+        assert!(users.verify(b"carol:a", PEER, NOW_MS).is_ok());
     }
 
     #[test]

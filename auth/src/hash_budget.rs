@@ -1,9 +1,9 @@
 //! Rate limit on password hashing for unauthenticated clients.
 //!
 //! A password check costs thousands of hash rounds on the thread that serves all clients. Attempts are admitted at a fixed rate
-//! of rounds; the rest get a retryable error. A quarter of the rate is reserved for addresses with few recent attempts, so that a
-//! flood from elsewhere does not lock them out. A flood from more than about twenty addresses exhausts that quarter too; attempts
-//! are then served first come, first served.
+//! of rounds; the rest get a retryable error, on which the broker queues them. A quarter of the rate is reserved for addresses with
+//! few recent attempts, so that a flood from elsewhere does not delay them. A flood from more than about twenty addresses exhausts
+//! that quarter too.
 //!
 //! **Invariants**
 //! - W1  over any span at most ([`COMMON_RATE`] + [`RESERVED_RATE`]) × (span + [`BURST_MS`]) rounds are computed, plus one
@@ -54,17 +54,24 @@ pub(crate) struct HashBudget {
     /// Monotonic time derived from the wall clock: it pauses when the clock is set back and continues from there.
     now_ms: u64,
     wall_ms: u64,
+    /// The common rate is kept for the logins that wait, so that a new attempt cannot overtake them.
+    are_logins_waiting: bool,
 }
 
 impl Default for HashBudget {
     fn default() -> Self {
         let common = LeakyBucket::default();
         let reserved = LeakyBucket::default();
-        Self { common, reserved, shares: Box::new([[LeakyBucket::default(); 256]; TABLES]), now_ms: 0, wall_ms: 0 }
+        let shares = Box::new([[LeakyBucket::default(); 256]; TABLES]);
+        Self { common, reserved, shares, now_ms: 0, wall_ms: 0, are_logins_waiting: false }
     }
 }
 
 impl HashBudget {
+    pub(crate) fn set_logins_waiting(&mut self, are_waiting: bool) {
+        self.are_logins_waiting = are_waiting;
+    }
+
     /// Charges the rounds of one attempt from `peer` (`ip:port`).
     ///
     /// # Errors
@@ -75,7 +82,7 @@ impl HashBudget {
         let now_ms = self.now_ms;
         let slots = slots_of(peer); // W2
         let mut shares = self.shares.iter().zip(slots).map(|(table, slot)| table[usize::from(slot)]);
-        if self.common.has_capacity(now_ms) {
+        if !self.are_logins_waiting && self.common.has_capacity(now_ms) {
             self.common.add(now_ms, rounds, COMMON_RATE);
         } else if shares.any(|share| share.has_capacity(now_ms)) && self.reserved.has_capacity(now_ms) {
             self.reserved.add(now_ms, rounds, RESERVED_RATE);

@@ -3,15 +3,19 @@
 //! Holds a fast digest of each user's last correct password, salted with the user's line of the password file. The digests expose
 //! nothing beyond the passwords that pass through the same memory.
 //!
+//! Rejected passwords are remembered too. Clients that keep retrying an outdated password then cost one slow hash, and a login that
+//! needs several checks continues where the budget stopped it.
+//!
 //! **Invariants**
 //! - P1  a password itself is never stored.
-//! - P2  at most [`CACHED_MAX`] users are cached.
+//! - P2  at most [`CACHED_MAX`] users are cached, and as many rejected passwords.
 //! - P3  an entry is valid for one line only: with another hash or salt the same password has another digest.
+//! - P4  a rejection is valid for one name only, so that an attempt with an unknown name does not speed up that of another.
 //!
 //! **Out of scope**  Verifying passwords (`basic`), limiting the cost of that (`hash_budget`).
 
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use subtle::ConstantTimeEq;
 
 /// Cache capacity in users; evicted users pay for the slow hash again.
@@ -27,12 +31,17 @@ impl PasswordDigest {
         let line = Sha256::new().chain_update(salt).chain_update("$").chain_update(hash).chain_update("$");
         Self(line.chain_update(password).finalize().into()) // P1
     }
+
+    fn with_name(&self, user: &str) -> [u8; 32] {
+        Sha256::new().chain_update(self.0).chain_update(user).finalize().into() // P4
+    }
 }
 
 /// The verified passwords of one password file.
 #[derive(Clone, Default)]
 pub(crate) struct PasswordCache {
     by_user: BTreeMap<String, PasswordDigest>,
+    rejected: BTreeSet<[u8; 32]>,
 }
 
 impl PasswordCache {
@@ -51,6 +60,24 @@ impl PasswordCache {
         }
         self.by_user.insert(user.to_owned(), digest);
         assert!(self.by_user.len() <= CACHED_MAX, "PasswordCache P2");
+    }
+
+    pub(crate) fn was_rejected(&self, user: &str, digest: &PasswordDigest) -> bool {
+        self.rejected.contains(&digest.with_name(user))
+    }
+
+    pub(crate) fn forget_rejected(&mut self) {
+        self.rejected.clear();
+    }
+
+    pub(crate) fn insert_rejected(&mut self, user: &str, digest: &PasswordDigest) {
+        let new = digest.with_name(user);
+        if self.rejected.len() >= CACHED_MAX {
+            // The neighbour of a digest is a pseudo-random one.
+            let victim = self.rejected.range(new..).next().or(self.rejected.first()).copied();
+            self.rejected.remove(&victim.unwrap_or_default());
+        }
+        self.rejected.insert(new);
     }
 }
 

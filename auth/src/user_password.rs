@@ -105,6 +105,11 @@ pub struct PasswordChecker {
 }
 
 impl PasswordChecker {
+    /// See [`crate::BasicUsers::set_logins_waiting`].
+    pub fn set_logins_waiting(&self, are_waiting: bool) {
+        self.work.borrow_mut().set_logins_waiting(are_waiting);
+    }
+
     /// It takes as long without a `stored` password.
     ///
     /// # Errors
@@ -112,6 +117,7 @@ impl PasswordChecker {
     pub fn check(
         &self,
         stored: Option<&StoredPassword>,
+        name: &str,
         password: &str,
         peer: &str,
         wall_ms: u64,
@@ -124,15 +130,21 @@ impl PasswordChecker {
         if self.cache.borrow().contains(&key, &cached) {
             return Ok(true);
         }
+        if self.cache.borrow().was_rejected(name, &cached) {
+            return Ok(false);
+        }
         self.work.borrow_mut().take(peer, 2 * u64::from(ITERATIONS_MIN), wall_ms)?;
         let given = Password { fast, digest: fast.of(password) };
-        let Some(stored) = stored else {
+        let is_correct = if let Some(stored) = stored {
+            stored.is(&given)
+        } else {
             std::hint::black_box(given.stored(&[0; SALT_BYTES]));
-            return Ok(false);
+            false
         };
-        let is_correct = stored.is(&given);
         if is_correct {
             self.cache.borrow_mut().insert(&key, cached);
+        } else {
+            self.cache.borrow_mut().insert_rejected(name, &cached);
         }
         Ok(is_correct)
     }

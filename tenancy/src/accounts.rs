@@ -96,6 +96,15 @@ impl StateLimit {
     }
 }
 
+/// The tenants that memory pressure restricts. One within its guaranteed share never is (I3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restriction {
+    None,
+    /// Those that use more than half as much as the largest.
+    Largest,
+    AboveShare,
+}
+
 /// A limit that forbids growth now, and the text for the client.
 #[derive(Clone, Debug)]
 pub struct GrowthRefusal {
@@ -366,9 +375,8 @@ impl Accounts {
         lock(&self.by_tenant).entry(tenant.clone()).or_insert_with(|| Account(Arc::new(new()))).clone()
     }
 
-    /// Called periodically. While the node is at its memory limit, restricts the tenants that use more than half as much as the
-    /// largest (I3). Returns the tenants that hold memory, largest first.
-    pub fn review(&self, is_exhausted: bool) -> Vec<(TenantName, Account)> {
+    /// Called periodically. Returns the tenants that hold memory, largest first.
+    pub fn review(&self, restriction: Restriction) -> Vec<(TenantName, Account)> {
         let mut all = Vec::new();
         let mut sharing = 0;
         lock(&self.by_tenant).retain(|tenant, account| {
@@ -387,9 +395,13 @@ impl Accounts {
         all.sort_by_key(|(used, ..)| std::cmp::Reverse(*used));
         self.pool.is_unshared.store(sharing < 2, Relaxed);
         self.pool.tenants.store(all.iter().filter(|(.., account)| account.is_active()).count() as u64, Relaxed);
-        let threshold = all.first().map_or(0, |(largest, ..)| largest / 2).max(self.pool.guaranteed());
+        let threshold = match restriction {
+            Restriction::None => u64::MAX,
+            Restriction::Largest => all.first().map_or(0, |(largest, ..)| largest / 2).max(self.pool.guaranteed()),
+            Restriction::AboveShare => self.pool.guaranteed(),
+        };
         for (used, _, Account(own)) in &all {
-            let at = if is_exhausted && *used > threshold { if_set(&own.restricted_at).unwrap_or(*used) } else { 0 };
+            let at = if *used > threshold { if_set(&own.restricted_at).unwrap_or(*used) } else { 0 };
             own.restricted_at.store(at, Relaxed);
         }
         all.into_iter().map(|(_, tenant, account)| (tenant, account)).collect()

@@ -41,6 +41,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("transactions/boundaries.py", 15),
     // Quotas of roles hold for every protocol, and dispatch quotas count decompressed bytes.
     waiting("quotas/roles.py", 12),
+    // Logins wait for their password check, and SQL connections count for their tenant.
+    waiting("quotas/admission.py", 12),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
     // A tenant's user logs in with every protocol on three nodes, and its connections end with its secret.

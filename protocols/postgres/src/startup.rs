@@ -50,7 +50,7 @@ pub struct Startup {
     /// NegotiateProtocolVersion if the client has requested more than version 3.0, and otherwise empty.
     pub response: Vec<u8>,
     pub(crate) database: String,
-    pub(crate) namespace: NamespaceName,
+    pub namespace: NamespaceName,
     pub(crate) settings: BTreeMap<String, String>,
 }
 

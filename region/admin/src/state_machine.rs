@@ -28,11 +28,11 @@ use crate::http::response::ApiError;
 use crate::http::warnings::WarningLog;
 use crate::metrics::console::Snapshot;
 use crate::router::audit;
-use crate::router::dispatch::{self, FollowUp, KeyFetch};
+use crate::router::dispatch::{self, AuthnWait, FollowUp};
 use crate::router::tenant_limiter::TenantLimiter;
 use crate::state_machine::peer_requests::PeerRequests;
 use crate::{HttpId, HttpRequest, HttpResponse, Method, Scheme};
-use api::admin_command::{AdminCommand, AdminFailure, AdminReply};
+use api::admin_command::{AdminFailure, AdminReply};
 use api::io::AdminId;
 use api::job::{Job, JobDone};
 use api::tenant_view::ReadJob;
@@ -143,7 +143,7 @@ impl AdminApi {
             let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
             self.targets.insert(id, (request.scheme, format!("{}{query}", request.path)));
         }
-        self.dispatch(&context, id, request, KeyFetch::Allowed, fx);
+        self.dispatch(&context, id, request, AuthnWait::Allowed, fx);
     }
 
     /// Whether the request's tenant may have one more yielded request.
@@ -161,7 +161,7 @@ impl AdminApi {
         context: &Context<'_>,
         id: HttpId,
         request: HttpRequest,
-        keys: KeyFetch,
+        wait: AuthnWait,
         fx: &mut Effects<AdminEffect>,
     ) {
         let mut follow_up = FollowUp::default();
@@ -171,7 +171,7 @@ impl AdminApi {
         } else {
             let slot = dispatch::TenantSlot { limiter: &mut self.limiter, id };
             let warnings = self.warnings.begin(id, &request.path);
-            dispatch::dispatch(context, request, &self.options.metrics, keys, slot, warnings, &mut follow_up) // I2
+            dispatch::dispatch(context, request, &self.options.metrics, wait, slot, warnings, &mut follow_up) // I2
         };
         if let Some(error) = follow_up.if_not_found {
             self.if_not_found.insert(id, error);
@@ -256,7 +256,7 @@ impl AdminApi {
         }
     }
 
-    /// Dispatches a request again after its issuer's keys were fetched, or fails it if the fetch failed.
+    /// Dispatches a request again after its issuer's keys were fetched or its password was checked, or fails it if that failed.
     fn finish_key_fetch(
         &mut self,
         context: &Context<'_>,
@@ -264,10 +264,12 @@ impl AdminApi {
         reply: AdminReply,
         fx: &mut Effects<AdminEffect>,
     ) {
-        let Some(Task { http, state: State::Keys { request }, .. }) = self.tasks.remove(&number) else { return };
+        let Some(Task { http, state: State::Authentication { request }, .. }) = self.tasks.remove(&number) else {
+            return;
+        };
         match reply {
             AdminReply::Failed(failure) => self.advance(context, number, http, Err(failure.into()), fx),
-            _ => self.dispatch(context, http, *request, KeyFetch::Done, fx),
+            _ => self.dispatch(context, http, *request, AuthnWait::Done, fx),
         }
     }
 
@@ -398,10 +400,10 @@ impl AdminApi {
                 self.targets.remove(&http);
                 self.advance(context, number, http, Ok(*step), fx);
             }
-            Step::Redispatch(request) => self.dispatch(context, http, *request, KeyFetch::Done, fx),
-            Step::FetchKeys { issuer, request } => {
-                let id = AdminId(self.await_response(now, number, http, State::Keys { request }).seq);
-                fx.push(AdminEffect::Broker { id, command: AdminCommand::FetchKeys { issuer } });
+            Step::Redispatch(request) => self.dispatch(context, http, *request, AuthnWait::Done, fx),
+            Step::AwaitAuthentication { command, request } => {
+                let id = AdminId(self.await_response(now, number, http, State::Authentication { request }).seq);
+                fx.push(AdminEffect::Broker { id, command: *command });
             }
             Step::Meta { request, then } => self.send_meta(context, number, http, (request, then), fx),
             Step::Store { request, then } => {

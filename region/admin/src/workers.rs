@@ -119,9 +119,19 @@ pub(crate) fn relay_table(context: &Context<'_>, call: Call) -> Next {
     accept(WorkerCall::Relay(RelayedRequest { path, ..relayed(context, &call)? }))
 }
 
-/// The login check of SQL and Iceberg clients.
-pub(crate) fn role(_context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(&json!({ "role": role_of(&call), "account": account_of(&call) }))))
+/// The login check of SQL and Iceberg clients. A caller that may use the namespace in the query counts as that tenant's users do.
+pub(crate) fn role(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.query_param("namespace").and_then(|text| NamespaceName::parse(text).ok());
+    let caller = call.identity.as_ref().map(|identity| identity.caller());
+    let rules = &context.core.authorization;
+    let may_use = |namespace: &NamespaceName| {
+        let on = tenancy::Object::Namespace(namespace);
+        context.directory().namespace(namespace).is_some()
+            && !rules.is_super_user(caller)
+            && tenancy::is_permitted(context.directory(), caller, rules, Operation::ListVisibleTopics, on)
+    };
+    let account = namespace.filter(may_use).map_or_else(|| account_of(&call), |own| format!("{}.*", own.tenant()));
+    Ok(Step::Reply(json(&json!({ "role": role_of(&call), "account": account }))))
 }
 
 fn worker_id(text: &str) -> Result<String, ApiError> {

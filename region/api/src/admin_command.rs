@@ -80,6 +80,11 @@ pub enum AdminCommand {
     FetchKeys {
         issuer: String,
     },
+    /// Waits until the node has time to check a password, and caches the result; replies then, or when the wait gets too long.
+    CheckPassword {
+        credentials: Box<crate::request::Credentials>,
+        peer: String,
+    },
     /// Checks a schema against the topic's versions and, unless it is a dry run, registers it.
     RegisterSchema {
         topic: TopicName,

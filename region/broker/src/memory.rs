@@ -14,8 +14,6 @@ pub struct MemoryBudgets {
     pub key_index_bytes: u64,
     /// The process is at its limit, so few connections may be without a tenant.
     pub is_exhausted: bool,
-    /// It is well above its limit despite that and the tenants' accounts, so all new connections are refused.
-    pub is_overrun: bool,
 }
 
 impl MemoryBudgets {
@@ -25,7 +23,6 @@ impl MemoryBudgets {
         broker.topics.bound_caches(self.cache_bytes);
         broker.ingress.conn_bytes_max = self.pending_publish_bytes;
         broker.ingress.is_memory_exhausted = self.is_exhausted;
-        broker.ingress.is_memory_overrun = self.is_overrun;
         broker.clients.handles.producers.throttled.total_max = Some(self.throttle_queue_bytes);
         broker.out.unsent_bytes_max = Some(self.dispatch_buffer_bytes);
         broker.limits.key_indexes.memory_bytes = usize::try_from(self.key_index_bytes).ok();

@@ -41,8 +41,6 @@ pub struct Ingress {
     pub conn_bytes_max: u64,
     /// The process is at its memory limit.
     pub is_memory_exhausted: bool,
-    /// It is well above that limit.
-    pub is_memory_overrun: bool,
     flows: BTreeMap<ConnId, ConnFlow>,
     total: u64,
     total_max: u64,
@@ -61,7 +59,6 @@ impl Ingress {
         Self {
             conn_bytes_max: PENDING_BYTES_CONN_MAX,
             is_memory_exhausted: false,
-            is_memory_overrun: false,
             flows: BTreeMap::new(),
             total: 0,
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),

@@ -140,7 +140,7 @@ impl BrokerContext {
             for secret in self.directory.users().secrets(&user).filter(|secret| secret.is_valid(wall_ms)) {
                 let Some(stored) = secret.hashes.password() else { continue };
                 has_password = true;
-                if logins.passwords.check(Some(&stored), password, peer, wall_ms)? {
+                if logins.passwords.check(Some(&stored), name, password, peer, wall_ms)? {
                     logins.note_use(user.clone(), secret, wall_ms);
                     return Ok(secret.principal(&user));
                 }
@@ -152,10 +152,20 @@ impl BrokerContext {
         }
         match self.authenticator.authenticate("basic", data, None, peer, wall_ms) {
             Err(AuthError::UnknownMethod { .. }) => {
-                logins.passwords.check(None, password, peer, wall_ms)?;
+                logins.passwords.check(None, name, password, peer, wall_ms)?;
                 Err(AuthError::WrongSecret)
             }
             other => other,
+        }
+    }
+
+    /// While logins wait for a password check, new ones cannot overtake them.
+    pub fn set_logins_waiting(&self, are_waiting: bool) {
+        if let Some(logins) = &self.user_logins {
+            logins.passwords.set_logins_waiting(are_waiting);
+        }
+        if let Some(file) = self.authenticator.password_users() {
+            file.set_logins_waiting(are_waiting);
         }
     }
 

@@ -138,6 +138,7 @@ fn target(command: &mut AdminCommand, core: &BrokerContext) -> Option<NodeId> {
             return Some(me.shard(shard));
         }
         AdminCommand::FetchKeys { .. }
+        | AdminCommand::CheckPassword { .. }
         | AdminCommand::ChargeRole { .. }
         | AdminCommand::RegisterSchema { .. }
         | AdminCommand::Revision { .. }

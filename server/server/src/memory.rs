@@ -17,7 +17,7 @@ use files::proc_bytes;
 use node::Input;
 use std::path::Path;
 use std::time::Duration;
-use tenancy::accounts::{Account, Accounts};
+use tenancy::accounts::{Account, Accounts, Restriction};
 use tokio::time::Instant;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
@@ -65,7 +65,14 @@ impl Pressure {
             dispatch_buffer_bytes: share(resources.dispatch_buffer_bytes),
             key_index_bytes: share(resources.key_index_bytes),
             is_exhausted: self >= Self::Exhausted,
-            is_overrun: self == Self::Overrun,
+        }
+    }
+
+    fn restriction(self) -> Restriction {
+        match self {
+            Self::Normal | Self::High => Restriction::None,
+            Self::Exhausted => Restriction::Largest,
+            Self::Overrun => Restriction::AboveShare,
         }
     }
 
@@ -74,7 +81,7 @@ impl Pressure {
             Self::Normal => return tracing::info!(resident_mib, limit_mib, "memory use is back to normal"),
             Self::High => "near the limit: caches and buffers are reduced",
             Self::Exhausted => "at the limit: the largest tenants cannot grow",
-            Self::Overrun => "above the limit: new connections are refused",
+            Self::Overrun => "above the limit: no tenant can grow beyond its guaranteed share",
         };
         tracing::warn!(resident_mib, limit_mib, "memory use is {state}; raise --memory-limit, or add nodes");
     }
@@ -101,7 +108,7 @@ pub(crate) fn watch(
                 }
                 metrics.gauge(RESIDENT_METRIC, "Resident size of the process.", &[], resident as f64);
             }
-            let tenants = accounts.review(pressure >= Pressure::Exhausted);
+            let tenants = accounts.review(pressure.restriction());
             if sample.is_multiple_of(SAMPLES_PER_EXPORT) {
                 export(&tenants, &metrics);
             }
@@ -120,7 +127,7 @@ pub(crate) fn watch(
 }
 
 /// Waits for the next sample, or until the pressure rises. Within one interval, a tenant could take a small node from below its limit
-/// to where all new connections are refused.
+/// to far above it.
 async fn await_rise(pressure: Pressure, limit: u64) {
     let end = Instant::now() + SAMPLE_INTERVAL;
     let has_risen = || resident_bytes().is_some_and(|resident| pressure.next(percent_of(resident, limit)) > pressure);

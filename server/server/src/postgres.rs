@@ -1,6 +1,7 @@
 //! I/O for PostgreSQL clients (ADR 0034). The login and every statement are requests to the admin API, with the client's
 //! credentials, so they are authenticated, limited and audited as over HTTP.
 
+mod admission;
 mod sessions;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
@@ -8,6 +9,8 @@ use crate::http::{Renderer, call_admin};
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::node_handle::NodeHandle;
 use admin::{HttpRequest, Method, Scheme};
+use admission::Admission;
+use api::io::ConnId;
 use axum::body::to_bytes;
 use axum::http::HeaderValue;
 use bytes::{Buf, Bytes, BytesMut};
@@ -20,6 +23,7 @@ use sessions::{Registered, Sessions};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -37,6 +41,8 @@ pub(crate) struct PostgresHandler {
     node: NodeHandle,
     renderer: Renderer,
     needs_password: bool,
+    /// The connection id counter of all protocols.
+    last_conn_id: Arc<AtomicU64>,
     sessions: Sessions,
 }
 
@@ -72,8 +78,13 @@ impl ConnectionHandler for Arc<PostgresHandler> {
 }
 
 impl PostgresHandler {
-    pub(crate) fn new(node: NodeHandle, renderer: Renderer, needs_password: bool) -> Arc<Self> {
-        Arc::new(Self { node, renderer, needs_password, sessions: Sessions::new() })
+    pub(crate) fn new(
+        node: NodeHandle,
+        renderer: Renderer,
+        needs_password: bool,
+        last_conn_id: Arc<AtomicU64>,
+    ) -> Arc<Self> {
+        Arc::new(Self { node, renderer, needs_password, last_conn_id, sessions: Sessions::new() })
     }
 
     async fn serve_connection(&self, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
@@ -97,11 +108,12 @@ impl PostgresHandler {
         let mut client = Client { stream: Stream::new(accepted.reader), input: BytesMut::new() };
         let lacks_tls = acceptor.tls.is_some() && !accepted.tls;
         let outcome = match timeout(LOGIN_TIMEOUT, self.log_in(&mut client, &mut caller, header, lacks_tls)).await {
-            Ok(Ok((session, registered))) => {
+            Ok(Ok((session, registered, admission))) => {
                 drop(pending);
                 tokio::select! {
                     outcome = self.run(&mut client, &caller, session, registered) => outcome,
                     error = Box::pin(self.login_ended(&caller)), if self.needs_password => Err(error.into()),
+                    error = Box::pin(admission.ended()) => Err(error.into()),
                 }
             }
             Ok(Err(end)) => Err(end),
@@ -125,7 +137,7 @@ impl PostgresHandler {
         caller: &mut HttpRequest,
         header: Option<u64>,
         lacks_tls: bool,
-    ) -> Result<(Session, Registered<'_>), End> {
+    ) -> Result<(Session, Registered<'_>, Admission), End> {
         let header = match header {
             Some(header) => header,
             None => client.stream.read_u64().await?,
@@ -151,10 +163,12 @@ impl PostgresHandler {
         if self.needs_password && caller.tls_common_name.as_ref() != Some(&startup.user) {
             caller.authorization = Some(client.request_password(&startup).await?);
         }
-        let identity: Value =
-            serde_json::from_slice(&self.call(caller.clone()).await?.0).map_err(Error::unavailable)?;
+        let check = HttpRequest { query: format!("namespace={}", startup.namespace), ..caller.clone() };
+        let identity: Value = serde_json::from_slice(&self.call(check).await?.0).map_err(Error::unavailable)?;
         let registered = self.sessions.register(identity["account"].as_str().unwrap_or_default())?;
-        Ok((Session::new(startup, registered.key)?, registered))
+        let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
+        let admission = Admission::request(&self.node, conn, caller, startup.namespace.clone()).await?;
+        Ok((Session::new(startup, registered.key)?, registered, admission))
     }
 
     /// Returns once the credentials are refused. A node that is merely busy ends no session.

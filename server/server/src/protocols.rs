@@ -314,7 +314,7 @@ static SQL: Registration = Registration {
     handler: |context| {
         let node = context.shards.first().clone();
         let renderer = context.renderer.clone();
-        Arc::new(PostgresHandler::new(node, renderer, context.has_authentication))
+        Arc::new(PostgresHandler::new(node, renderer, context.has_authentication, Arc::clone(&context.last_conn_id)))
     },
 };
 

@@ -1,7 +1,7 @@
 //! The limits of accounts.
 
 use super::Growth::{Cache, Client, Durable, Memory, Traffic};
-use super::{Account, AccountQuotas, Accounts, Charge, Growth, MemoryKind, StateLimit};
+use super::{Account, AccountQuotas, Accounts, Charge, Growth, MemoryKind, Restriction, StateLimit};
 use base::{Mono, TenantName};
 
 const MIB: usize = 1 << 20;
@@ -23,7 +23,7 @@ fn i1_charges_add_up_and_are_returned() {
     assert_eq!(second.account().used(), 5 << 20, "I1");
     drop((first, second));
     assert_eq!(hold(&accounts, "b", 0).account().memory_limit(), Some(512 << 20));
-    assert!(accounts.review(false).is_empty() && super::lock(&accounts.by_tenant).is_empty());
+    assert!(accounts.review(Restriction::None).is_empty() && super::lock(&accounts.by_tenant).is_empty());
 }
 
 #[test]
@@ -66,15 +66,20 @@ fn rows_count_as_stored_before_the_usage_records_show_them() {
 fn i3_pressure_restricts_the_largest_tenants() {
     let accounts = Accounts::new(1 << 30);
     let mut all = [("a", 200), ("b", 150), ("c", 60), ("d", 30)].map(|(name, size)| hold(&accounts, name, size));
-    let review = |all: &[Charge; 4], is_exhausted| {
-        accounts.review(is_exhausted);
+    let review = |all: &[Charge; 4], restriction| {
+        accounts.review(restriction);
         all.each_ref().map(|charge| charge.account().is_restricted())
     };
-    assert_eq!(review(&all, true), [true, true, false, false], "I3");
+    assert_eq!(review(&all, Restriction::Largest), [true, true, false, false], "I3");
     assert_eq!(allowed(&all[0]), [Traffic, Client]);
-    assert_eq!(review(&all, false), [false; 4]);
+    assert_eq!(review(&all, Restriction::AboveShare), [true, true, true, false], "I3");
+    assert_eq!(review(&all, Restriction::None), [false; 4]);
     all[..3].iter_mut().for_each(|charge| charge.set(0));
-    assert_eq!(review(&all, true), [false; 4], "I3: the allocator may still hold what the others have freed");
+    assert_eq!(
+        review(&all, Restriction::Largest),
+        [false; 4],
+        "I3: the allocator may still hold what the others have freed"
+    );
 }
 
 #[test]
@@ -83,7 +88,7 @@ fn the_only_tenant_of_a_region_has_no_default_limit() {
     let only = hold(&accounts, "a", 700);
     for (created, is_allowed) in [("public", true), ("pulsar", true), ("b", false)] {
         accounts.of(&base::TenantName::parse(created).unwrap()).configure(Some(AccountQuotas::default()));
-        accounts.review(false);
+        accounts.review(Restriction::None);
         assert_eq!(only.account().allows(Growth::Memory), is_allowed, "{created}");
     }
 }

@@ -71,9 +71,9 @@ pub(crate) struct OwnerSearch {
 
 pub(crate) enum Step {
     Reply(HttpResponse),
-    /// Fetches the keys of the token's issuer, then dispatches the request again.
-    FetchKeys {
-        issuer: String,
+    /// Has the broker fetch the keys of the token's issuer, or check the password, and then dispatches the request again.
+    AwaitAuthentication {
+        command: Box<AdminCommand>,
         request: Box<HttpRequest>,
     },
     /// Dispatches a rewritten request.

@@ -16,20 +16,22 @@ use crate::router::routes::{RouteMatch, find, nearest};
 use crate::router::tenant_limiter::TenantLimiter;
 use crate::router::{audit, key_path, non_persistent};
 use crate::{HttpId, HttpRequest};
+use api::admin_command::AdminCommand;
+use api::request::Credentials;
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
 use tenancy::{Interface, Operation};
 
 /// Why authentication did not succeed.
 enum AuthnFailure {
-    /// This issuer's keys must be fetched first.
-    NeedsKeys(String),
+    /// The broker must execute this command first.
+    MustWait(Box<AdminCommand>),
     Rejected(ApiError),
 }
 
-/// Whether a request may wait for a token issuer's keys.
+/// Whether a request may wait for a token issuer's keys, or for the check of its password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum KeyFetch {
+pub(crate) enum AuthnWait {
     Allowed,
     /// The request has already waited once.
     Done,
@@ -55,7 +57,7 @@ pub(crate) fn dispatch(
     context: &Context<'_>,
     mut request: HttpRequest,
     metrics: &MetricsAccess,
-    keys: KeyFetch,
+    wait: AuthnWait,
     slot: TenantSlot<'_>,
     warnings: Warnings,
     follow_up: &mut FollowUp,
@@ -76,9 +78,11 @@ pub(crate) fn dispatch(
             (false, audit::request_line(request.method, None))
         }
     };
-    let identity = match if open { Ok(None) } else { authenticate(context, &request, keys).map(Some) } {
+    let identity = match if open { Ok(None) } else { authenticate(context, &request, wait).map(Some) } {
         Ok(identity) => identity,
-        Err(AuthnFailure::NeedsKeys(issuer)) => return Ok(Step::FetchKeys { issuer, request: Box::new(request) }),
+        Err(AuthnFailure::MustWait(command)) => {
+            return Ok(Step::AwaitAuthentication { command, request: Box::new(request) });
+        }
         Err(AuthnFailure::Rejected(error)) => {
             *audit_event = Some(audit::authn_failure(&request, line, &error));
             return Err(error); // I2
@@ -155,7 +159,7 @@ fn skips_authentication(context: &Context<'_>, metrics: &MetricsAccess, pattern:
     match metrics {
         MetricsAccess::Open => true,
         MetricsAccess::NodeOpen(_) if pattern == "metrics" && request.authorization.is_none() => {
-            authenticate(context, request, KeyFetch::Done).is_err()
+            authenticate(context, request, AuthnWait::Done).is_err()
         }
         MetricsAccess::NodeOpen(_) | MetricsAccess::Authenticated(_) => false,
     }
@@ -214,15 +218,23 @@ fn charge_tenant(
 }
 
 /// The only place that authenticates admin requests.
-fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
+fn authenticate(context: &Context<'_>, request: &HttpRequest, wait: AuthnWait) -> Result<Identity, AuthnFailure> {
     let core = context.core;
     let now_ms = context.now.wall_ms;
     let authorization = request.authorization.as_deref();
     let certificate = request.tls_common_name.as_deref();
-    let principal = auth::http_credentials(authorization, certificate.is_some())
-        .and_then(|(method, data)| core.authenticate(method, &data, certificate, &request.peer, now_ms));
+    let (method, data) = auth::http_credentials(authorization, certificate.is_some())
+        .map_err(|error| AuthnFailure::Rejected(ApiError::new(401, error.to_string())))?;
+    let principal = core.authenticate(method, &data, certificate, &request.peer, now_ms);
     let principal = principal.map_err(|error| match (error.class(), error) {
-        (_, AuthError::KeysNeeded { issuer }) if keys == KeyFetch::Allowed => AuthnFailure::NeedsKeys(issuer),
+        (_, AuthError::KeysNeeded { issuer }) if wait == AuthnWait::Allowed => {
+            AuthnFailure::MustWait(Box::new(AdminCommand::FetchKeys { issuer }))
+        }
+        (_, AuthError::PasswordThrottled) if wait == AuthnWait::Allowed => {
+            let credentials = Credentials { method: method.to_owned(), data: data.into(), ..Credentials::default() };
+            let peer = request.peer.clone();
+            AuthnFailure::MustWait(Box::new(AdminCommand::CheckPassword { credentials: Box::new(credentials), peer }))
+        }
         (ErrorClass::Retry { after }, error) => AuthnFailure::Rejected(ApiError::retry_later(after, error.to_string())),
         (ErrorClass::Reject | ErrorClass::Fatal, error) => {
             AuthnFailure::Rejected(ApiError::new(401, error.to_string()))

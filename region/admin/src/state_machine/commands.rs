@@ -33,7 +33,7 @@ impl AdminApi {
     ) {
         let Some((number, index)) = self.in_flight.remove(&command_id) else { return };
         let Some(task) = self.tasks.get_mut(&number) else { return };
-        if matches!(task.state, State::Keys { .. }) {
+        if matches!(task.state, State::Authentication { .. }) {
             return self.finish_key_fetch(&Context { now, core }, number, reply, fx);
         }
         let State::Broker { replies, open, gathered, best_effort, .. } = &mut task.state else { return };

@@ -18,7 +18,7 @@ pub(super) struct Task {
 pub(super) enum State {
     /// Queued for the thread pool, or running there.
     Job,
-    Keys {
+    Authentication {
         request: Box<HttpRequest>,
     },
     Meta {

@@ -110,22 +110,36 @@ fn an_unreachable_issuer_gives_503() {
     assert!(response.reason().contains(ISSUER));
 }
 
+fn send_password(fixture: &mut Fixture, login: &str) -> HttpId {
+    use base64::prelude::{BASE64_STANDARD, Engine};
+    let authorization = Some(format!("Basic {}", BASE64_STANDARD.encode(login)));
+    fixture.send(HttpRequest { authorization, ..with_token() })
+}
+
+/// The budget for passwords follows the wall clock.
+fn pass_ms(fixture: &mut Fixture, time_ms: u64) {
+    for _ in 0..time_ms / 20 {
+        fixture.now.wall_ms += 20;
+        fixture.advance(std::time::Duration::from_millis(20));
+    }
+}
+
 #[test]
-fn wrong_passwords_are_throttled_without_affecting_known_users() {
+fn passwords_wait_for_their_check_and_one_tenant_leaves_room_for_the_others() {
     let mut fixture = Fixture::seeded();
-    let mut ask = |credentials: &str| {
-        let id = fixture.send(HttpRequest { authorization: Some(format!("Basic {credentials}")), ..with_token() });
-        fixture.response_to(id).unwrap()
-    };
-    let right = "c3VwZXI6YQ==";
-    let wrong = "c3VwZXI6Yg==";
-    assert_eq!(ask(right).status, 200);
-    assert_eq!(ask(wrong).status, 401);
-    let last = (0..100).map(|_| ask(wrong)).last().unwrap();
+    let flood: Vec<_> = (0..300).map(|n| send_password(&mut fixture, &format!("old.worker:wrong{n}"))).collect();
+    assert_eq!(fixture.response_to(flood[0]).unwrap().status, 401);
+    assert!(fixture.response_to(flood[100]).is_none(), "it waits");
+    let last = fixture.response_to(flood[299]).unwrap();
     assert_eq!(last.status, 503, "{}", last.body);
     assert_eq!(last.headers, [("Retry-After".to_owned(), "1".to_owned())]);
     assert!(last.reason().contains("too many passwords"), "{}", last.body);
-    assert_eq!(ask(right).status, 200);
+
+    let right = send_password(&mut fixture, "super:a");
+    pass_ms(&mut fixture, 200);
+    assert_eq!(fixture.response_to(right).unwrap().status, 200);
+    pass_ms(&mut fixture, 5_000);
+    assert_eq!(fixture.response_to(flood[100]).unwrap().status, 401);
 }
 
 #[test]

@@ -7,6 +7,7 @@
 use crate::broker::Broker;
 use crate::registrar::{SchemaSubmission, SchemaWait};
 use crate::router::TopicRouter;
+use crate::session::authentication::password_queue::WaitingLogin;
 use crate::topics::DUE_AT_ONCE_MAX;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
@@ -53,6 +54,10 @@ impl Broker {
             AdminCommand::Stop { bundles_per_s } => {
                 self.router(now).with_bundles(|bundles, env| bundles.stop(bundles_per_s, env));
                 reply::reply(&mut self.out, id, AdminReply::Done);
+            }
+            AdminCommand::CheckPassword { credentials, peer } => {
+                let login = WaitingLogin::Admin { id, credentials, peer };
+                self.with_clients(now, |clients, env| clients.auth.passwords.push(login, env))
             }
             AdminCommand::FetchKeys { issuer } => {
                 self.with_clients(now, |clients, env| clients.auth.fetch_keys_for_admin(id, issuer, env))

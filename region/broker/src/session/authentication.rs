@@ -1,15 +1,18 @@
 //! The handshake and keep-alive.
 //!
-//! **States**  CONNECT → (fetch the issuer's keys →) CONNECTED, or an error that names the rule, followed by a close.
+//! **States**  CONNECT → (fetch the issuer's keys, or wait for a password check →) CONNECTED, or an error that names the rule,
+//! followed by a close.
 
 pub(crate) mod identity;
 pub(crate) mod issuer_keys;
+pub(crate) mod password_queue;
 mod relayed;
 mod renewal;
 
 use crate::addresses::is_advertised_as;
 use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
 use crate::session::authentication::issuer_keys::{KeyWaiters, PendingAuth};
+use crate::session::authentication::password_queue::{PasswordQueue, WaitingLogin};
 use crate::session::env::SessionEnv;
 use crate::session::handles::revocation::RecheckQueue;
 use crate::session::table::Phase;
@@ -33,6 +36,7 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
 pub(crate) struct Authentication {
     /// Credentials waiting for their issuers' keys.
     pub(super) key_waiters: KeyWaiters,
+    pub(crate) passwords: PasswordQueue,
 }
 
 /// The outcome of verifying credentials.
@@ -43,6 +47,8 @@ enum AuthOutcome {
     KeysWanted {
         issuer: String,
     },
+    /// Undecided until the node has time to check the password.
+    Throttled,
     /// The client was sent an error and its connection is closing.
     Rejected,
 }
@@ -51,7 +57,7 @@ impl Authentication {
     /// Handles a frame that arrives before the handshake; `None` is a command that is no request.
     pub(crate) fn handle_handshake(&mut self, conn: ConnId, request: Option<ClientRequest>, env: &mut SessionEnv<'_>) {
         match request {
-            Some(ClientRequest::Connect(_)) if Self::waits_for_keys(conn, env) => {
+            Some(ClientRequest::Connect(_)) if Self::waits_for_keys(conn, env) || self.passwords.has(conn) => {
                 env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once");
             }
             Some(ClientRequest::Connect(connect)) => self.on_connect(conn, connect, env),
@@ -64,7 +70,7 @@ impl Authentication {
         }
     }
 
-    /// Handles a wire protocol's handshake; called again when the keys for its token arrive.
+    /// Handles a wire protocol's handshake; called again when the keys for its token arrive, or its password has been checked.
     pub(crate) fn on_connect(&mut self, conn: ConnId, connect: Box<ConnectRequest>, env: &mut SessionEnv<'_>) {
         let refresh = match connect.supports_refresh {
             true => RefreshSupport::Supported,
@@ -76,6 +82,7 @@ impl Authentication {
                 Err((code, text)) => env.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
             },
             AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect), env),
+            AuthOutcome::Throttled => self.passwords.push(WaitingLogin::Connect(conn, connect), env),
             AuthOutcome::Rejected => (),
         }
     }
@@ -100,6 +107,7 @@ impl Authentication {
             AuthOutcome::KeysWanted { issuer } => {
                 self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)
             }
+            AuthOutcome::Throttled => self.passwords.push(WaitingLogin::Authenticate(conn, credentials), env),
             AuthOutcome::Rejected => (),
         }
     }
@@ -114,6 +122,7 @@ impl Authentication {
             Ok(()) => {
                 Self::activate_session(conn, identity, env);
                 env.router.out.emit(conn, ClientEvent::Connected);
+                env.assign_to_users_tenant(conn);
             }
             Err((code, text)) => env.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
         }
@@ -132,6 +141,7 @@ impl Authentication {
         match identity {
             Ok(identity) => AuthOutcome::Authenticated(identity),
             Err(AuthError::KeysNeeded { issuer }) => AuthOutcome::KeysWanted { issuer },
+            Err(AuthError::PasswordThrottled) => AuthOutcome::Throttled,
             Err(error) => {
                 let caller = claimed_caller(credentials, certificate);
                 let text = auth_error_message(&error, credentials, certificate);
@@ -205,6 +215,7 @@ impl Authentication {
             supports_ordered_nack: options.ordered_negative_ack,
         };
         env.router.out.emit(conn, accepted);
+        env.assign_to_users_tenant(conn);
     }
 
     /// Checks keep-alives, handshake timeouts and credential expiry.
@@ -224,10 +235,8 @@ impl Authentication {
             Phase::Handshaking { since } => {
                 if env.now.mono.since(*since) > HANDSHAKE_MAX {
                     let (code, text) = match &session.pending_auth {
-                        None => {
-                            let text = format!("no CONNECT within {} s", HANDSHAKE_MAX.as_secs());
-                            (ErrorCode::Unauthenticated, text)
-                        }
+                        // An overloaded node can be the cause, so the error must not say that the credentials are wrong.
+                        None => (ErrorCode::NotReady, format!("no CONNECT within {} s", HANDSHAKE_MAX.as_secs())),
                         Some(waiting) => (ErrorCode::NotReady, waiting.timeout_message()),
                     };
                     env.reject_connection(conn, code, &text);

@@ -7,7 +7,6 @@ use api::hosted::{HostEvent, ServiceEvent, ServiceInput};
 use api::io::{BrokerEffect, ConnId};
 use auth::{AuditCaller, AuditEvent};
 use base::{SubscriptionName, TopicName};
-use context::scheduling::SchedulingClass;
 use tenancy::{Denied, Object, Operation};
 
 /// The audit log's code for a missing permission; Pulsar's name for it.
@@ -98,17 +97,12 @@ impl SessionEnv<'_> {
 
     /// Assigns a connection to the tenant of a topic that it was authorized for.
     pub(super) fn set_class(&mut self, conn: ConnId, topic: &TopicName) {
-        let class = self.router.limits.classes.register(topic.tenant(), &self.router.core.directory);
         let Some(session) = self.sessions.get_mut(&conn) else { return };
+        session.last_authorized = self.now.mono;
         if self.router.core.directory.namespace(topic.namespace()).is_some() {
             session.topic = Some(topic.clone());
         }
-        if class != SchedulingClass::UNASSIGNED && session.class != class {
-            session.class = class;
-            self.router.out.set_class(conn, class);
-            self.router.ingress.set_class(conn, class);
-            self.sessions.charge_to(conn, topic.tenant());
-        }
+        self.assign_to_tenant(conn, topic.tenant());
     }
 
     /// Parses a topic name and authorizes the operation.
@@ -123,7 +117,13 @@ impl SessionEnv<'_> {
     ) -> Result<TopicName, BrokerError> {
         let name = parse_topic(text)?;
         // Also for a missing tenant, so that clients cannot discover which tenants exist.
-        self.authorize(conn, operation, Object::Topic(&name))?;
+        if let Err(denied) = self.authorize(conn, operation, Object::Topic(&name)) {
+            // If only a suspension denies it, the connection is that tenant's, and is closed with the others.
+            if self.is_permitted(conn, operation, Object::Topic(&name)) {
+                self.assign_to_tenant(conn, name.tenant());
+            }
+            return Err(denied);
+        }
         if name.is_group_coordinator() && operation != Operation::Lookup {
             return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
         }

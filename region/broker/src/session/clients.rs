@@ -34,9 +34,6 @@ use context::outbox::Protocol;
 use meta_api::MetaResponse;
 use tenancy::Resource;
 
-/// Connections that may be without a tenant at the memory limit. The tenants' accounts limit the others.
-pub(crate) const CONNECTIONS_RESERVED: usize = 100;
-
 /// The components that serve clients.
 pub(crate) struct Clients {
     pub(crate) auth: Authentication,
@@ -77,23 +74,8 @@ impl Clients {
         info.listener.iter().for_each(|name| env.router.out.set_listener(conn, name.clone()));
         env.router.ingress.open(conn);
         let options = &env.router.core.options;
-        let open = env.sessions.polled().len() + env.sessions.tunnels.len();
-        let max = options.connections_max;
-        let over = open as u64 >= options.connections_max;
         env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
-        let limited = if env.router.ingress.is_memory_overrun {
-            env.sessions.polled().len()
-        } else {
-            env.sessions.without_tenant()
-        };
-        if over {
-            let text =
-                format!("this broker has reached its limit of {max} connections; close some or connect to another");
-            env.reject_connection(conn, ErrorCode::TooMany, &text);
-        } else if env.router.ingress.is_memory_exhausted && limited > CONNECTIONS_RESERVED {
-            let text = "this broker is at its memory limit; retry later, or raise its --memory-limit";
-            env.reject_connection(conn, ErrorCode::TooMany, text);
-        }
+        env.admit_unknown(conn);
     }
 
     /// Opens the session of a client that another node has authenticated.
@@ -104,6 +86,7 @@ impl Clients {
 
     pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
         self.handles.producers.throttled.close(conn);
+        self.auth.passwords.close(conn);
         let Some(mut session) = env.sessions.remove(&conn) else { return };
         env.router.out.drop_window(conn);
         env.router.limits.roles.close(conn);
@@ -336,6 +319,7 @@ impl Clients {
     pub(crate) fn check_sessions(&mut self, env: &mut SessionEnv<'_>) {
         self.handles.expire(env.now.mono);
         Authentication::check_sessions(&mut self.rechecks, env);
+        env.close_unused(&self.handles);
     }
 
     /// When to call [`Self::continue_queries`].

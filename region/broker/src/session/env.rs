@@ -70,7 +70,7 @@ impl SessionEnv<'_> {
                 return;
             }
             session.phase = Phase::Closing;
-            self.sessions.closing.push(conn);
+            self.sessions.record_closing(conn);
             self.router.out.effect(BrokerEffect::Client(ClientEffect::Close { conn, reason: reason.to_owned() }));
         }
     }

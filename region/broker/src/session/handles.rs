@@ -99,6 +99,11 @@ impl Handles {
         }
     }
 
+    /// Whether a connection has a producer or consumer.
+    pub(crate) fn has_any(&self, conn: ConnId) -> bool {
+        self.producers.of(conn).next().is_some() || self.consumers.of(conn).next().is_some()
+    }
+
     /// Removes a connection's producers and consumers from their topics, over several steps if they are many.
     pub(crate) fn close_all_of(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
         let producers = self.producers.take_all_of(conn);

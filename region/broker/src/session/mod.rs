@@ -24,7 +24,8 @@
 //!
 //! **Tests**  `tests/`: a broker with its metadata and storage, to which clients are connected.
 
-mod authentication;
+mod admission;
+pub(crate) mod authentication;
 mod authorization;
 mod authorized_operations;
 pub(crate) mod clients;

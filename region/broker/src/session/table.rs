@@ -48,10 +48,14 @@ pub(crate) struct Session {
     /// Tenants that count this connection.
     pub tenants: BTreeSet<TenantName>,
     pub class: SchedulingClass,
-    /// In the account of its class's tenant.
+    /// The tenant of its class.
+    pub tenant: Option<TenantName>,
+    /// In that tenant's account.
     pub memory: Option<Charge>,
     /// The last one that it was authorized for. Its namespace is charged the CPU time.
     pub topic: Option<TopicName>,
+    /// When it was last authorized for a topic, or else opened.
+    pub last_authorized: Mono,
     pub last_received: Mono,
     pub pong_deadline: Option<Mono>,
     pub next_auth_check: Mono,
@@ -73,8 +77,10 @@ impl Session {
             client_version: String::new(),
             tenants: BTreeSet::new(),
             class: SchedulingClass::UNASSIGNED,
+            tenant: None,
             memory: None,
             topic: None,
+            last_authorized: now.mono,
             last_received: now.mono,
             pong_deadline: None,
             next_auth_check: now.mono + options.auth_check,
@@ -115,6 +121,8 @@ pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
     /// The sessions that are checked every second, and count for `connections_max`: all but those of services.
     polled: BTreeSet<ConnId>,
+    /// The polled sessions of each tenant's clients, except closing ones. No set is empty.
+    by_tenant: BTreeMap<TenantName, BTreeSet<ConnId>>,
     /// Connections whose sessions are on other shards. They count for `connections_max` too.
     pub(crate) tunnels: BTreeSet<ConnId>,
     /// The number of sessions that are charged to a tenant.
@@ -138,11 +146,52 @@ impl Sessions {
         sessions
     }
 
-    /// Moves a connection's memory to this tenant's account.
+    /// Moves a connection and its memory to this tenant.
     pub(crate) fn charge_to(&mut self, conn: ConnId, tenant: &TenantName) {
+        self.leave_tenant(conn);
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         let charge = self.usage.accounts.of(tenant).charge(MemoryKind::Clients, session.idle_bytes());
         self.charged += usize::from(session.memory.replace(charge).is_none());
+        session.tenant = Some(tenant.clone());
+        // The server's own sessions serve many tenants or clients, and so are never closed for one.
+        let is_client = session.caller().is_some_and(|caller| {
+            !matches!(
+                caller.principal.internal.as_deref(),
+                Some(InternalIdentity::Service(_) | InternalIdentity::Worker)
+            )
+        });
+        if is_client && self.polled.contains(&conn) {
+            self.by_tenant.entry(tenant.clone()).or_default().insert(conn);
+        }
+    }
+
+    fn leave_tenant(&mut self, conn: ConnId) {
+        if let Some(tenant) = self.by_conn.get(&conn).and_then(|session| session.tenant.as_ref())
+            && let Some(conns) = self.by_tenant.get_mut(tenant)
+        {
+            conns.remove(&conn);
+            if conns.is_empty() {
+                self.by_tenant.remove(tenant);
+            }
+        }
+    }
+
+    pub(crate) fn by_tenant(&self) -> impl Iterator<Item = (&TenantName, &BTreeSet<ConnId>)> {
+        self.by_tenant.iter()
+    }
+
+    pub(crate) fn of_tenant(&self, tenant: &TenantName) -> Option<&BTreeSet<ConnId>> {
+        self.by_tenant.get(tenant)
+    }
+
+    pub(crate) fn record_closing(&mut self, conn: ConnId) {
+        self.leave_tenant(conn);
+        self.closing.push(conn);
+    }
+
+    /// The connections that count for `connections_max`.
+    pub(crate) fn counted(&self) -> usize {
+        self.polled.len() + self.tunnels.len()
     }
 
     pub(crate) fn without_tenant(&self) -> usize {
@@ -151,6 +200,10 @@ impl Sessions {
 
     pub(crate) fn is_active(&self, conn: ConnId) -> bool {
         self.get(&conn).is_some_and(|session| matches!(session.phase, Phase::Active(_)))
+    }
+
+    pub(crate) fn is_handshaking(&self, conn: ConnId) -> bool {
+        self.get(&conn).is_some_and(|session| matches!(session.phase, Phase::Handshaking { .. }))
     }
 
     pub(crate) fn class_of(&self, conn: ConnId) -> SchedulingClass {
@@ -189,11 +242,12 @@ impl Sessions {
         self.polled.insert(conn);
     }
 
-    pub(crate) fn polled(&self) -> impl ExactSizeIterator<Item = ConnId> {
+    pub(crate) fn polled(&self) -> impl DoubleEndedIterator<Item = ConnId> {
         self.polled.iter().copied()
     }
 
     pub(crate) fn stop_polling(&mut self, conn: ConnId) {
+        self.leave_tenant(conn);
         self.polled.remove(&conn);
     }
 
@@ -204,7 +258,7 @@ impl Sessions {
     }
 
     pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
-        self.polled.remove(conn);
+        self.stop_polling(*conn);
         self.tunnels.remove(conn);
         let session = self.by_conn.remove(conn)?;
         if session.memory.is_some() {

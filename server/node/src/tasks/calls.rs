@@ -61,7 +61,7 @@ impl ShardCall {
     }
 
     /// Returns the bytes of consumed events to the window of a session.
-    pub(super) fn consumed(conn: ConnId, index: usize, bytes: u64) -> Self {
+    pub fn consumed(conn: ConnId, index: usize, bytes: u64) -> Self {
         match index {
             LOCAL => Self::Input(Input::Client(ClientInput::Written { conn, bytes })),
             _ => Self::remote(conn, index, RemoteInput::Consumed(bytes)),

@@ -28,7 +28,7 @@ impl Session {
 impl Authentication {
     /// Gives a new connection the identity that the other node has verified.
     pub(crate) fn on_relayed(&mut self, conn: ConnId, client: AuthenticatedClient, env: &mut SessionEnv<'_>) {
-        if !env.sessions.get(&conn).is_some_and(|session| matches!(session.phase, Phase::Handshaking { .. })) {
+        if !env.sessions.is_handshaking(conn) {
             return; // Over the connection limit.
         }
         let AuthenticatedClient { principal, original, is_original_verified, .. } = client;

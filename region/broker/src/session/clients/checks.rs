@@ -10,6 +10,7 @@ use context::limits::Limits;
 timer_table! {
     /// The checks in the order in which they run. Each tests for itself whether it has work that is due.
     enum Check {
+        WaitingLogins,
         SchemaRegistrations,
         SchemaQueries,
         TransactionRetries,
@@ -28,6 +29,7 @@ impl Clients {
     /// When to call [`Self::run_due_checks`].
     pub(crate) fn checks_deadline(&self, schemas: &Registrar, limits: &Limits) -> Option<Mono> {
         Check::earliest(|check| match check {
+            Check::WaitingLogins => self.auth.passwords.next_deadline(),
             Check::SchemaRegistrations => schemas.next_deadline(),
             Check::SchemaQueries => self.schema_queries.next_deadline(),
             Check::TransactionRetries => self.transactions.next_deadline(),
@@ -47,6 +49,7 @@ impl Clients {
 
     fn run_check(&mut self, check: Check, env: &mut SessionEnv<'_>) {
         match check {
+            Check::WaitingLogins => self.auth.continue_logins(env),
             Check::SchemaRegistrations => {
                 for registered in env.schemas.on_deadline(env.now, env.router.core, env.router.out) {
                     self.resume_after_schema(Some(registered), env);

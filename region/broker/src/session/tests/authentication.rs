@@ -51,28 +51,6 @@ fn wrong_credentials_are_refused_with_a_reason_and_without_the_credentials() {
 }
 
 #[test]
-fn a_flood_of_wrong_passwords_throttles_only_unverified_credentials() {
-    let mut fixture = TestBroker::with_auth();
-    let conn = fixture.try_log_in(connect("basic", "alice:a"));
-    assert!(fixture.is_connected(conn), "{:?}", fixture.close_reason(conn));
-    let errors: Vec<_> = (0..100)
-        .map(|_| {
-            let conn = fixture.try_log_in(connect("basic", "alice:hunter2"));
-            fixture.connect_error(conn)
-        })
-        .collect();
-    assert_eq!(errors[0].0, ServerError::AuthenticationError);
-    let (code, text) = &errors[99];
-    assert_eq!(*code, ServerError::ServiceNotReady, "clients try again after this code: {text}");
-    assert!(text.contains("try again") && !text.contains("hunter2"), "{text}");
-    let conn = fixture.try_log_in(connect("basic", "alice:a"));
-    assert!(fixture.is_connected(conn), "{:?}", fixture.close_reason(conn));
-    fixture.advance(Duration::from_secs(1));
-    let conn = fixture.try_log_in(connect("basic", "alice:hunter2"));
-    assert_eq!(fixture.connect_error(conn).0, ServerError::AuthenticationError, "there is time again");
-}
-
-#[test]
 fn a_certificate_alone_does_not_authenticate_and_the_error_names_the_remedy() {
     let mut fixture = TestBroker::with_auth();
     let conn = fixture.open_next(Some("carol"));

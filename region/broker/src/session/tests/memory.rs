@@ -2,7 +2,7 @@
 
 use super::shares::{OTHER, acme, two_tenants};
 use crate::fixture::clients::earliest;
-use crate::session::clients::CONNECTIONS_RESERVED;
+use crate::session::admission::CONNECTIONS_RESERVED;
 use serde_json::json;
 use tenancy::accounts::MemoryKind;
 use tenancy::keys;
@@ -45,9 +45,10 @@ fn at_the_memory_limit_only_the_tenant_without_memory_is_refused_clients() {
     assert!(fixture.closed.is_empty());
     fixture.produce(1, CommandProducer { producer_id: 2, ..CommandProducer::default() });
     fixture.error_line(1, &["maxMemoryBytes"]);
-    fixture.broker.ingress.is_memory_overrun = true;
-    fixture.open(1_000);
-    fixture.error_line(1_000, &["memory limit"]);
+    // Before their login, connections are refused only if many have named no tenant.
+    let last = 1_000 + CONNECTIONS_RESERVED as u64;
+    (1_000..=last).for_each(|conn| fixture.open(conn));
+    fixture.error_line(last, &["memory limit"]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Session tests through a whole broker: each command's responses, their order, and its errors.
 
 mod acknowledge;
+mod admission;
 mod api_clients;
 mod authentication;
 mod backup;
@@ -14,6 +15,7 @@ mod listing;
 mod lookup;
 mod memory;
 mod multi_roles;
+mod password_queue;
 mod produce;
 mod proxies;
 mod pulsar_5_0_1;

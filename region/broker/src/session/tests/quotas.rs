@@ -217,6 +217,9 @@ fn a_suspended_tenant_loses_its_clients_and_nothing_else() {
     fixture.advance(600 * SECOND);
     let closed: Vec<String> = fixture.lines(1).into_iter().filter(|line| line.starts_with("close")).collect();
     assert_eq!(closed, ["close producer 1", "close consumer 1"]);
+    assert!(fixture.closed[&1].contains("tenants resume acme"));
+    fixture.close(1);
+    fixture.connect(1);
     fixture.produce(1, named(8, "p"));
     assert_eq!(
         fixture.error_line(1, &["tenant acme is suspended", "tenants resume acme"]),

@@ -4,7 +4,7 @@ use super::shares::acme;
 use crate::MemoryBudgets;
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
-use crate::session::clients::CONNECTIONS_RESERVED;
+use crate::session::admission::CONNECTIONS_RESERVED;
 use crate::session::handles::throttle_queue::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
 use api::admin_command::TopicOp;
 use std::time::Duration;
@@ -78,7 +78,6 @@ fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
         dispatch_buffer_bytes: 1,
         key_index_bytes: 1,
         is_exhausted: true,
-        is_overrun: false,
     };
     budgets.apply(&mut fixture.broker);
     let held = exhaust(&mut fixture);

@@ -36,7 +36,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Published bytes that are not yet durable, above which producers' sockets are paused. It is divided among the
     /// shards, each of which needs 16 MiB. [default: 64 MiB per shard, at most 1/16 of the limit]
     "resources" "publish_buffer_bytes" "" (size config.resources.publish_buffer_bytes)
-    /// Client connections above which a shard refuses new ones. Established MQTT and AMQP connections do not count.
+    /// Client connections above which a shard closes the newest one of the tenant with the most. Established MQTT and AMQP
+    /// connections do not count.
     "resources" "max_connections_per_shard" "" (connections config.resources.connections_max)
 };
 
