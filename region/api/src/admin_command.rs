@@ -82,7 +82,7 @@ pub enum AdminCommand {
     },
     /// Waits until the node has time to check a password, and caches the result; replies then, or when the wait gets too long.
     CheckPassword {
-        credentials: Box<crate::request::Credentials>,
+        credentials: Box<crate::conn::Credentials>,
         peer: String,
     },
     /// Checks a schema against the topic's versions and, unless it is a dry run, registers it.
