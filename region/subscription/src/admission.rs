@@ -1,8 +1,9 @@
 //! Consumer admission: conflicts with the connected consumers, repeated subscribes, and the selector.
 
 use super::Subscription;
+use crate::dispatcher::Dispatcher;
 use crate::env::Env;
-use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode};
+use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode, SubType};
 use api::event::ErrorCode;
 use api::request::{RedeliverRequest, Redelivery};
 use std::collections::BTreeSet;
@@ -25,11 +26,27 @@ impl Subscription {
         let Some(consumer) = self.consumers.get_mut(key) else { return };
         consumer.permits = 0;
         consumer.spec.epoch = epoch;
+        if consumer.spec.is_host && consumer.spec.sub_type == SubType::Shared {
+            let spec = consumer.spec.clone();
+            if self.consumers.is_only_host() {
+                return self.restart_dispatcher(&spec, env);
+            }
+        }
         self.handle_redeliver(
             key,
             RedeliverRequest { consumer_id: key.consumer_id, entries: Redelivery::All, epoch },
             env,
         );
+    }
+
+    /// Reads the log again for the only consumer. Unlike a redelivery, this keeps no memory for the entries that it had.
+    fn restart_dispatcher(&mut self, spec: &ConsumerSpec, env: &Env<'_>) {
+        let (dispatcher, cx) = self.split();
+        *dispatcher = Dispatcher::new(spec, &cx, env);
+        if let Dispatcher::Shared(shared) = dispatcher {
+            let added = shared.add(spec);
+            debug_assert!(added.is_ok(), "only Key_Shared refuses a consumer");
+        }
     }
 
     /// Reloads the selector after the cursor's properties may have changed.

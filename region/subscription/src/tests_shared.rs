@@ -369,3 +369,21 @@ fn thousands_of_entries_come_back_in_order_without_gaps() {
     let distinct: BTreeSet<Position> = fixture.got(2).into_iter().collect();
     assert_eq!(distinct.len(), 2500);
 }
+
+#[test]
+fn a_host_that_subscribes_again_reads_from_the_log_and_leaves_nothing_queued() {
+    let mut fixture = Fixture::new();
+    fixture.join(ConsumerSpec { is_host: true, ..Fixture::spec(1, SubType::Shared) }).unwrap();
+    fixture.flow(1, 100);
+    fixture.publish(10);
+    let published = fixture.published.clone();
+    fixture.ack(1, &published[3..5]);
+    fixture.taken();
+
+    fixture.act(|sub, env| sub.restart_consumer(key(1), None, env));
+    fixture.publish(1);
+    assert!(fixture.got(1).is_empty(), "its permits are gone");
+    assert_eq!(fixture.act(|sub, _| sub.redeliveries.len()), 0);
+    fixture.flow(1, 100);
+    assert_eq!(fixture.got(1), [&fixture.published[..3], &fixture.published[5..]].concat());
+}
