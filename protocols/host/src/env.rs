@@ -239,6 +239,23 @@ impl Topics for HostEnv {
         self.topics.set_reading(consumer, is_reading, &self.cx);
     }
 
+    fn set_read_limit(&mut self, consumer: ConsumerId, entries: u64) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.read_limit = entries);
+    }
+
+    fn cancel_reads(&mut self, consumer: ConsumerId) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.cancel_reads(self.cx.now.mono));
+    }
+
+    fn release(&mut self, consumer: ConsumerId, id: MessageId, messages: u32) -> bool {
+        // A later message that is about to reach the service would overtake this one.
+        let is_arriving =
+            self.cx.events.iter().any(|event| matches!(event, Event::Message(own, _) if *own == consumer));
+        let now = self.cx.now.mono;
+        !is_arriving
+            && self.topics.with_reader(consumer, &self.cx, |reader| reader.release(id, messages, now)) == Some(true)
+    }
+
     fn ack(&mut self, consumer: ConsumerId, id: MessageId) {
         self.topics.with_reader(consumer, &self.cx, |reader| reader.ack(id, false));
     }

@@ -1,6 +1,6 @@
 //! Keeps a producer or consumer open at the owner of one log.
 //!
-//! **States**  Closed → LookingUp → Located → Opening → Open, and from each back to Closed.
+//! **States**  Closed → LookingUp → Located → Opening → Open, and from each back to Closed. A consumer can also go Open → Reopening → Opening.
 //!
 //! **Invariants**
 //! - I1  one of several shards opens a producer only in the session that has its exclusive consumer of that log. So a replaced host
@@ -20,6 +20,8 @@ enum Phase {
     Located,
     Opening,
     Open,
+    /// The broker has it open, and is about to get its request again.
+    Reopening,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,9 +78,17 @@ impl Handle {
         } else if self.phase == Phase::Located && self.lacks_consumer(cx) {
             self.close(cx);
             cx.wake(cx.now.mono);
-        } else if self.phase == Phase::Located {
+        } else if matches!(self.phase, Phase::Located | Phase::Reopening) {
             self.phase = Phase::Opening;
             cx.request(self.session, open(self.id, cx.full_name(&self.log), cx));
+        }
+    }
+
+    /// Makes the next `connect` repeat the request of an open handle. Unlike a new one, it keeps its place in the tenant's quotas.
+    pub(crate) fn reopen(&mut self, now: Mono) {
+        if self.is_open() {
+            self.phase = Phase::Reopening;
+            self.next_at = now + REQUEST_TIMEOUT;
         }
     }
 
@@ -122,7 +132,7 @@ impl Handle {
         if self.role == Role::Consumer {
             cx.shard_consumers.remove(&self.log);
         }
-        if matches!(self.phase, Phase::Opening | Phase::Open) && cx.is_open(self.session) {
+        if matches!(self.phase, Phase::Opening | Phase::Open | Phase::Reopening) && cx.is_open(self.session) {
             let request = match self.role {
                 Role::Producer => ClientRequest::CloseProducer { request_id: 0, producer_id: self.id },
                 Role::Consumer => ClientRequest::CloseConsumer { request_id: 0, consumer_id: self.id },

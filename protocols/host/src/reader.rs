@@ -11,7 +11,7 @@ mod unpack;
 
 use crate::context::{Context, Ids, Reply};
 use crate::layout::Layout;
-use base::Position;
+use base::{Mono, Position};
 use consumer::Consumer;
 pub(crate) use scan::Scan;
 use service::{Blocker, ConsumerId, ConsumerSpec, Error, ErrorKind, Event, MessageId, Mode, Start, Ticket};
@@ -20,6 +20,8 @@ use std::collections::VecDeque;
 pub(crate) struct Reader {
     pub spec: ConsumerSpec,
     pub is_reading: bool,
+    /// The most permits of each partition.
+    pub read_limit: u64,
     pub layout: Layout,
     /// Of the last sync.
     pub blocker: Option<Blocker>,
@@ -43,6 +45,7 @@ impl Reader {
             layout,
             spec,
             is_reading: false,
+            read_limit: u64::MAX,
             blocker: None,
             id,
             consumers: Vec::new(),
@@ -66,6 +69,15 @@ impl Reader {
         if let Some(consumer) = self.consumers.get_mut(id.partition as usize) {
             consumer.reloads.add(id.position, id.index, &consumer.held);
         }
+    }
+
+    pub(crate) fn cancel_reads(&mut self, now: Mono) {
+        self.consumers.iter_mut().for_each(|consumer| consumer.restart(now));
+    }
+
+    pub(crate) fn release(&mut self, id: MessageId, messages: u32, now: Mono) -> bool {
+        let consumer = self.consumers.get_mut(id.partition as usize);
+        consumer.is_some_and(|consumer| consumer.release(id.position, messages, now))
     }
 
     pub(crate) fn sync(&mut self, ticket: Ticket) {
@@ -117,7 +129,7 @@ impl Reader {
                 self.layout.recheck(cx);
             }
             if consumer.handle.is_open() {
-                consumer.poll(is_reading, cx);
+                consumer.poll(is_reading, self.read_limit, cx);
             } else if self.layout.is_confirmed {
                 consumer.connect(&self.spec, self.layout.topic_id, cx);
             }

@@ -72,7 +72,7 @@ pub enum Event {
     Done(Ticket, Result<(), Error>),
     /// The subscription exists, so it gets every message that is published from now on.
     Subscribed(ConsumerId),
-    /// Each message comes once, even if the topic moves. It may precede the `Done` of its publish.
+    /// Each message comes once unless it is released, even if the topic moves. It may precede the `Done` of its publish.
     Message(ConsumerId, Received),
     /// See [`Topics::reload`]. `None` if the message has been removed meanwhile, which a sync reports too.
     Reloaded(ConsumerId, MessageId, Option<Received>),
@@ -275,6 +275,17 @@ pub trait Topics {
 
     /// After a pause, up to 1,000 entries of each partition still arrive: about 1 MiB, unless their size jumps.
     fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool);
+
+    /// Lowers that number of entries, which is also how many are requested at a time. It does not withdraw earlier requests.
+    fn set_read_limit(&mut self, consumer: ConsumerId, entries: u64);
+
+    /// Withdraws those requests, in [`Mode::Queue`]. The broker reads the unacknowledged entries again before the next new one.
+    fn cancel_reads(&mut self, consumer: ConsumerId);
+
+    /// Returns the entry of this message to the backlog of a paused consumer in [`Mode::Queue`], and cancels its reads. The entry then
+    /// costs no memory, and arrives again like a new one. False if it has to stay for now, or has other unacknowledged messages
+    /// than the given number.
+    fn release(&mut self, consumer: ConsumerId, id: MessageId, messages: u32) -> bool;
 
     /// Is retried until it is durable.
     fn ack(&mut self, consumer: ConsumerId, id: MessageId);

@@ -4,7 +4,7 @@ use super::*;
 use api::event::{BrokerUrls, LookupResult, OwnedDelivery, ProducerReady};
 use api::request::{AccessMode, PublishRequest, SubscribeRequest};
 use base::{LedgerId, Position};
-use service::{ConsumerSpec, Env, Kind, Message, Mode, Start, Topics};
+use service::{ConsumerId, ConsumerSpec, Env, Kind, Message, MessageId, Mode, Received, Start, Topics};
 
 const EPOCH: u64 = 7;
 
@@ -41,13 +41,15 @@ struct Fixture {
     subscriptions: Vec<SubscribeRequest>,
     /// Messages in other topics than the state topic.
     stored: usize,
+    /// The permits that the consumers of other topics have sent.
+    queue_permits: u32,
 }
 
 impl Fixture {
     fn running(kind: Kind) -> Self {
         let Context { now, config, .. } = Context::for_test();
         let host = Host::new(now, HostConfig { kind, message_bytes_max: 1 << 20, ..config }, Box::new(IdleService));
-        let mut fixture = Self { host, now, state_producer: 0, subscriptions: Vec::new(), stored: 0 };
+        let mut fixture = Self { host, now, state_producer: 0, subscriptions: Vec::new(), stored: 0, queue_permits: 0 };
         fixture.run();
         assert!(fixture.host.phase == Phase::Running);
         fixture
@@ -104,6 +106,9 @@ impl Fixture {
                     topic_epoch: is_state.then_some(EPOCH),
                 };
                 self.emit(ClientEvent::ProducerReady(Box::new(ready)));
+            }
+            ClientRequest::Flow { consumer_id, messages } if consumer_id != self.subscriptions[0].consumer_id => {
+                self.queue_permits += messages;
             }
             ClientRequest::Publish(request) => self.store(request),
             _ => (),
@@ -182,4 +187,64 @@ fn the_consumer_of_a_queue_has_the_epoch_of_the_state_producer() {
     fixture.host.env.subscribe(spec);
     fixture.run();
     assert_eq!(fixture.subscriptions[1].epoch, Some(EPOCH));
+}
+
+/// A running AMQP host that reads one queue.
+fn reading_a_queue() -> (Fixture, ConsumerId) {
+    let mut fixture = Fixture::running(Kind::Amqp);
+    let consumer = fixture.host.env.subscribe(ConsumerSpec {
+        topic: "orders-partition-0".to_owned(),
+        subscription: "amqp".to_owned(),
+        mode: Mode::Queue,
+        start: Start::Earliest,
+        create_topic: false,
+    });
+    fixture.host.env.set_read_limit(consumer, 3);
+    fixture.host.env.set_reading(consumer, true);
+    fixture.run();
+    (fixture, consumer)
+}
+
+fn message_at(entry: i64) -> MessageId {
+    MessageId { partition: 0, position: Position::new(LedgerId(1), entry), index: 0 }
+}
+
+/// Sends an entry to the queue's consumer, and returns what the service would get.
+fn receive(fixture: &mut Fixture, entry: i64) -> Option<Received> {
+    let delivery = OwnedDelivery {
+        consumer_id: fixture.subscriptions[1].consumer_id,
+        position: message_at(entry).position,
+        partition: -1,
+        redeliveries: 0,
+        ack_set: Vec::new(),
+        origin: None,
+        body: wire::payload::build_body(&wire::pulsar::MessageMetadata::default(), b"body"),
+    };
+    let HostEnv { topics, cx, .. } = &mut fixture.host.env;
+    topics.handle_event(ClientEvent::Entry(Box::new(delivery)), cx);
+    let Event::Message(_, received) = cx.events.pop_back()? else { panic!("another event") };
+    Some(received)
+}
+
+#[test]
+fn a_consumer_requests_no_more_than_its_read_limit() {
+    let (fixture, _) = reading_a_queue();
+    assert_eq!(fixture.queue_permits, 3);
+}
+
+#[test]
+fn a_released_entry_returns_as_a_new_one_and_is_not_overtaken() {
+    let (mut fixture, consumer) = reading_a_queue();
+    assert!(receive(&mut fixture, 0).is_some());
+    assert!(receive(&mut fixture, 1).is_some());
+    fixture.host.env.set_reading(consumer, false);
+    assert!(!fixture.host.env.release(consumer, message_at(1), 2), "it has one message");
+    assert!(fixture.host.env.release(consumer, message_at(1), 1));
+    assert!(receive(&mut fixture, 2).is_none(), "it was sent before the release");
+
+    fixture.run();
+    assert_eq!(fixture.subscriptions[2].consumer_id, fixture.subscriptions[1].consumer_id);
+    assert!(receive(&mut fixture, 0).is_none(), "the service still has it");
+    assert!(receive(&mut fixture, 1).is_some_and(|received| !received.is_rewound));
+    assert!(receive(&mut fixture, 2).is_some());
 }

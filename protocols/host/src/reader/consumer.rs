@@ -33,6 +33,8 @@ pub(super) struct Consumer {
     newest_received: Option<Position>,
     newest_before_reconnect: Option<Position>,
     flow: Flow,
+    /// The held entries that the broker has yet to send again after a subscribe. They take permits too.
+    duplicates: u64,
     chunks: Chunks,
     reading_since: Option<Mono>,
     /// The acknowledgement or backlog request in flight.
@@ -57,6 +59,7 @@ impl Consumer {
             newest_received: None,
             newest_before_reconnect: None,
             flow: Flow::default(),
+            duplicates: 0,
             chunks: Chunks::default(),
             reading_since: None,
             request: None,
@@ -82,6 +85,27 @@ impl Consumer {
         was_lost
     }
 
+    /// Subscribes again, for which the broker drops the permits and goes back to the first unacknowledged entry.
+    pub(super) fn restart(&mut self, now: Mono) {
+        self.handle.reopen(now);
+        self.flow.permits = 0;
+        self.reading_since = None;
+    }
+
+    /// See [`service::Topics::release`].
+    pub(super) fn release(&mut self, position: Position, messages: u32, now: Mono) -> bool {
+        if !self.held.may_release(position, messages) || !self.reloads.wanted.is_empty() {
+            return false;
+        }
+        self.held.forget(position);
+        // Its return is no sign of a reset cursor.
+        let previous = Some(position.previous());
+        self.newest_received = self.newest_received.min(previous);
+        self.newest_before_reconnect = self.newest_before_reconnect.min(previous);
+        self.restart(now);
+        true
+    }
+
     /// Forgets a count in flight, which may predate the messages in question.
     pub(super) fn start_count(&mut self, now: Mono) {
         if self.has_counted_last {
@@ -102,6 +126,7 @@ impl Consumer {
         let kafka_heads = (cx.config.kind == Kind::Amqp).then_some(with_head::KAFKA_CONSUMER_KEY);
         // The replay of the state needs offsets.
         let heads = if spec.topic == cx.state_topic { Some(with_head::CONSUMER_KEY) } else { kafka_heads };
+        self.duplicates = self.held.len();
         self.handle.connect(cx, |id, topic, cx| {
             ClientRequest::Subscribe(Box::new(SubscribeRequest {
                 request_id: id,
@@ -131,7 +156,7 @@ impl Consumer {
     }
 
     /// Sends the requests of an open consumer.
-    pub(super) fn poll(&mut self, is_reading: bool, cx: &mut Context) {
+    pub(super) fn poll(&mut self, is_reading: bool, read_limit: u64, cx: &mut Context) {
         self.reading_since = is_reading.then(|| self.reading_since.unwrap_or(cx.now.mono));
         for chunk in self.reading_since.map(|since| self.chunks.expire(since, cx.now.mono)).unwrap_or_default() {
             self.held.ack(chunk, 0);
@@ -142,7 +167,9 @@ impl Consumer {
             let ids = indexes.into_iter().map(|index| MessageId { partition: self.partition, position, index });
             cx.events.extend(ids.map(|id| Event::Reloaded(self.owner, id, None)));
         }
-        if let Some(messages) = self.flow.refill(if is_reading { u64::MAX } else { self.reloads.permits() }) {
+        let duplicates = self.duplicates.min(self.held.len());
+        let reads = if is_reading { read_limit.saturating_add(duplicates) } else { 0 };
+        if let Some(messages) = self.flow.refill(reads.max(self.reloads.permits())) {
             cx.request(self.handle.session, ClientRequest::Flow { consumer_id: self.handle.id, messages });
         }
     }
@@ -175,6 +202,8 @@ impl Consumer {
     pub(super) fn handle_reply(&mut self, id: u64, reply: Reply, spec: &ConsumerSpec, cx: &mut Context) {
         let Reply::Event(event) = reply else { return self.backlog.handle_reply(id, &reply, spec, cx) };
         let outcome = match event {
+            // It was sent before a restart, and comes again in its proper place.
+            ClientEvent::Entry(_) if !self.handle.is_open() => return,
             ClientEvent::Entry(entry) if id == self.handle.id => return self.handle_entry(*entry, cx),
             ClientEvent::LastMessage { acknowledged, last, .. } => {
                 self.end.record(id, link::cursors::decode_id(last.position).1);
@@ -217,6 +246,7 @@ impl Consumer {
         self.flow.record(&metadata, &ack_set, body.len());
         self.newest_received = self.newest_received.max(Some(position));
         let is_new = !self.held.contains(position);
+        self.duplicates = if is_new { 0 } else { self.duplicates.saturating_sub(1) };
         self.backlog.record_entry(is_new, cx.now.mono);
         self.reloads.is_overtaken |= is_new;
         if !is_new && !self.reloads.take(position) {

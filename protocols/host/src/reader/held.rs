@@ -74,6 +74,12 @@ impl Held {
         }
     }
 
+    /// Whether the broker would deliver exactly this many messages of the entry again (I1).
+    pub(super) fn may_release(&self, position: Position, messages: u32) -> bool {
+        let entry = self.entries.get(&position);
+        entry.is_some_and(|entry| entry.count == messages && (entry.left.is_empty() || !self.has_acks()))
+    }
+
     /// Drops an entry without acknowledging it.
     pub(super) fn forget(&mut self, position: Position) {
         for position in self.chunks.remove(&position).into_iter().flatten().chain([position]) {

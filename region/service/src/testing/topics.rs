@@ -26,7 +26,14 @@ struct Consumer {
     /// `None` until it has subscribed.
     unread: Option<BTreeSet<MessageId>>,
     is_reading: bool,
+    read_limit: u64,
     syncs: Vec<Ticket>,
+}
+
+impl Consumer {
+    fn paused(spec: ConsumerSpec, unread: Option<BTreeSet<MessageId>>) -> Self {
+        Self { spec, unread, is_reading: false, read_limit: u64::MAX, syncs: Vec::new() }
+    }
 }
 
 type Operation = Box<dyn FnOnce(&mut MemoryTopics) -> Option<Event>>;
@@ -123,7 +130,7 @@ impl MemoryTopics {
             !queue.is_empty()
         });
         events.extend(due.into_iter().filter_map(|operation| operation(self)));
-        self.consumers.retain(|id, Consumer { spec, unread, is_reading, syncs }| {
+        self.consumers.retain(|id, Consumer { spec, unread, is_reading, read_limit, syncs }| {
             let Some(unread) = unread else { return true };
             let Some(topic) = self.by_name.get(&spec.topic) else {
                 events.push_back(Event::ConsumerFailed(*id, error(ErrorKind::NotFound, &spec.topic)));
@@ -132,7 +139,7 @@ impl MemoryTopics {
             let is_due =
                 |id: &MessageId| spec.mode == Mode::Log || topic.log[id].message.deliver_at_ms <= Some(wall_ms);
             let is_reading = *is_reading && !topic.is_stalled;
-            let count = if is_reading { 1 + rng.below(100) as usize } else { 0 };
+            let count = if is_reading { (1 + rng.below(100)).min(*read_limit) as usize } else { 0 };
             events.extend(
                 unread.extract_if(.., is_due).take(count).map(|at| Event::Message(*id, topic.log[&at].clone())),
             );
@@ -219,7 +226,7 @@ impl Topics for MemoryEnv {
 
     fn subscribe(&mut self, spec: ConsumerSpec) -> ConsumerId {
         let id = ConsumerId(self.topics.next_id());
-        self.topics.consumers.insert(id, Consumer { spec, unread: None, is_reading: false, syncs: Vec::new() });
+        self.topics.consumers.insert(id, Consumer::paused(spec, None));
         self.topics.later_for(id, move |all, _| all.join(id));
         id
     }
@@ -230,6 +237,18 @@ impl Topics for MemoryEnv {
 
     fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool) {
         self.topics.consumers.entry(consumer).and_modify(|consumer| consumer.is_reading = is_reading);
+    }
+
+    fn set_read_limit(&mut self, consumer: ConsumerId, entries: u64) {
+        self.topics.consumers.entry(consumer).and_modify(|consumer| consumer.read_limit = entries);
+    }
+
+    /// Here, no message is on its way after a pause.
+    fn cancel_reads(&mut self, _: ConsumerId) {}
+
+    fn release(&mut self, consumer: ConsumerId, id: MessageId, messages: u32) -> bool {
+        let unread = self.topics.consumers.get_mut(&consumer).and_then(|consumer| consumer.unread.as_mut());
+        messages == 1 && unread.is_some_and(|unread| unread.insert(id))
     }
 
     fn ack(&mut self, consumer: ConsumerId, id: MessageId) {
@@ -298,7 +317,7 @@ impl Topics for MemoryEnv {
             ScanStart::Time(ms) => log[id].publish_time_ms >= ms,
         });
         let id = ConsumerId(self.topics.next_id());
-        self.topics.consumers.insert(id, Consumer { spec, unread: Some(unread), is_reading: false, syncs: Vec::new() });
+        self.topics.consumers.insert(id, Consumer::paused(spec, Some(unread)));
         Some(id)
     }
 
