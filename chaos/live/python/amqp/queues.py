@@ -55,6 +55,25 @@ def a_deep_backlog_is_counted_limited_and_purged(node):
     assert consume(channel, "deep", 2) == [100, 1]
 
 
+def an_idle_queue_releases_its_window(node):
+    def read_ahead_bytes():
+        lines = node.ask("GET", "/metrics")[1].splitlines()
+        return sum(float(line.split()[-1]) for line in lines if line.startswith("meridian_amqp_read_ahead_bytes"))
+
+    channel, leaver = amqp_channel(node, confirms=False), amqp_channel(node)
+    declare(channel, "idle")
+    fill(channel, "idle", range(3_000))
+    leaver.basic_qos(prefetch_count=50)
+    leaver.basic_consume("idle", lambda *_: None)
+    until("the queue reads ahead for its consumer", lambda: read_ahead_bytes() > 0)
+    leaver.connection.close()
+    until("the queue releases its window", lambda: read_ahead_bytes() == 0, 2 * TIMEOUT)
+    assert count(channel, "idle") == 3_000
+    messages = itertools.islice(channel.consume("idle", auto_ack=True, inactivity_timeout=TIMEOUT), 3_000)
+    assert [(int(body), method.redelivered) for method, _, body in messages] == [(n, n < 50) for n in range(3_000)]
+    channel.cancel()
+
+
 def messages_that_are_not_due_displace_none(node):
     channel, client = amqp_channel(node, confirms=False), node.client()
     declare(channel, "nearly-full", max_length=4_000)
@@ -300,6 +319,7 @@ def an_unload_keeps_a_queue_and_deleting_its_topic_ends_it(node):
 
 
 CHECKS = [
+    an_idle_queue_releases_its_window,
     a_deep_backlog_is_counted_limited_and_purged,
     messages_that_are_not_due_displace_none,
     batches_are_counted_by_their_messages,

@@ -536,7 +536,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // `produce` and `consume` continue after an unload, a lost node and a switchover.
     waiting("cli/reconnect.py", 25),
     // AMQP queues count, purge, sort and retry their backlogs, also through kill -9.
-    busy("amqp/queues.py", 10),
+    busy("amqp/queues.py", 22),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
     // The admin API shows several shards as one broker, and usage stays exact when their count changes.

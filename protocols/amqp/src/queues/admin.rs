@@ -283,7 +283,7 @@ fn explain_queue(parts: &Parts, queue: &Queue) -> Vec<String> {
     };
     let missing =
         settings.dead_letter_exchange.as_ref().filter(|name| !name.is_empty() && parts.exchanges.get(name).is_err());
-    let is_full = settings.is_exceeded_by(queue.length() + 1, queue.window.bytes + 1);
+    let is_full = settings.is_exceeded_by(queue.length() + 1, queue.stored_bytes() + 1);
     let sentences = [
         state,
         queue.rotation.consumers.is_empty().then(|| "The queue has no consumers.".to_owned()),
@@ -327,6 +327,7 @@ pub(crate) fn metrics(parts: &Parts) -> Vec<Metric> {
         ("meridian_amqp_messages_unacknowledged", "Unacknowledged deliveries", channels.unsettled as u64),
         ("meridian_amqp_dead_letters_stranded", "Dead letters that cannot be forwarded", stranded),
         ("meridian_amqp_cache_bytes", "Memory of messages read from topics", parts.cache.bytes as u64),
+        ("meridian_amqp_read_ahead_bytes", "Memory of the queues' read-ahead", parts.cache.read_ahead_bytes as u64),
         ("meridian_amqp_pending_bytes", "Memory of messages that are not yet durable", parts.outbox.bytes as u64),
     ];
     let totals = [

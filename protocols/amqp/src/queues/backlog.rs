@@ -31,7 +31,7 @@ pub(crate) struct Backlog {
     /// Includes `writing`.
     pub expected: Amount,
     writing: Amount,
-    /// The expected messages that this run has published, which are not in batches.
+    /// The expected messages of known size that are not in batches: this run has published or released them.
     own: u64,
     /// An operator has removed messages, so the bytes of the others are unknown until all are read.
     has_lost_sizes: bool,
@@ -50,7 +50,7 @@ impl Backlog {
         self.expected.minus(self.writing.messages, self.writing.bytes)
     }
 
-    /// The stored messages that this run has published.
+    /// The stored messages that this run has published or released.
     pub(crate) fn own_stored(&self) -> u64 {
         self.own.saturating_sub(self.writing.messages)
     }
@@ -62,9 +62,14 @@ impl Backlog {
         stored + batches * (self.sampled_messages - self.sampled_entries) / self.sampled_entries.max(1)
     }
 
+    /// Whether some entries may be batches, aborted or not due.
+    pub(crate) fn has_unknown_entries(&self) -> bool {
+        self.expected.messages > self.own
+    }
+
     /// Whether the bytes leave out messages that only reading can measure.
     pub(crate) fn has_unknown_sizes(&self) -> bool {
-        self.expected.messages > self.own || self.has_lost_sizes
+        self.has_unknown_entries() || self.has_lost_sizes
     }
 
     pub(crate) fn on_write(&mut self, bytes: u64) {
@@ -99,6 +104,18 @@ impl Backlog {
             self.sampled_entries += 1;
         }
         self.sampled_messages += 1;
+    }
+
+    /// Takes back a message that will arrive through [`Self::on_read_own`].
+    pub(crate) fn on_released_own(&mut self, bytes: u64) {
+        self.own += 1;
+        self.expected.add(bytes);
+    }
+
+    /// Takes back an entry that will arrive through [`Self::on_read_other`].
+    pub(crate) fn on_released_other(&mut self) {
+        self.expected.add(0);
+        self.last_entry = None;
     }
 
     pub(crate) fn on_sync(&mut self) {

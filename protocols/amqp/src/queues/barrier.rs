@@ -27,7 +27,25 @@ pub(crate) enum Operation {
     Drain(ConsumerHandle),
 }
 
+/// What requests need of the backlog. Each needs at least as much as the one before.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Interest {
+    #[default]
+    None,
+    Get,
+    Length,
+    Consume,
+}
+
 impl Operation {
+    fn interest(&self) -> Interest {
+        match self {
+            Self::Get { .. } | Self::Drain(_) => Interest::Get,
+            Self::Declare(_) | Self::Delete { .. } | Self::Purge(_) | Self::AdminPurge(_) => Interest::Length,
+            Self::Consume(..) => Interest::Consume,
+        }
+    }
+
     pub(crate) fn caller(&self) -> Option<Caller> {
         match *self {
             Self::Declare(caller)
@@ -51,7 +69,7 @@ pub(crate) enum Stage {
     },
     /// A purge asks where the log ends.
     FindingEnds(JobId),
-    /// A purge empties the window.
+    /// A purge empties the window. The sync follows.
     Purging,
     Syncing(Ticket),
     /// The queue delivers, expires and drops what it can, for at most this many steps.
@@ -71,6 +89,12 @@ pub(crate) struct Barrier {
     pub needs_count: bool,
     /// The queue did not read throughout the sync, so the window may lack messages.
     pub was_paused: bool,
+    /// It paused before it had its full read-ahead.
+    pub was_paced: bool,
+    /// The round has synced a second time for that reason.
+    pub has_synced_again: bool,
+    /// The highest of the round's requests.
+    interest: Interest,
     /// The window's sequence when the sync began, if the queue was reading.
     pub reading_from: Option<u64>,
     /// The syncs in a row that have brought none of the unread entries, as behind an open transaction or at a quota.
@@ -109,10 +133,16 @@ impl Barrier {
     pub(crate) fn start_round_if_due(&mut self, now: Mono, is_publishing: impl Fn(Caller) -> bool) {
         if self.stage == Stage::Idle && (std::mem::take(&mut self.needs_count) || !self.next_round.is_empty()) {
             self.round = std::mem::take(&mut self.next_round);
+            self.interest = self.round.iter().map(Operation::interest).max().unwrap_or_default();
+            self.has_synced_again = false;
             let has_publisher = self.round.iter().filter_map(Operation::caller).any(is_publishing);
             self.publish_deadline = (!has_publisher).then_some(now + PUBLISH_WAIT);
             self.stage = Stage::Publishing { through: self.last_publish, left: self.unfinished_publishes };
         }
+    }
+
+    pub(crate) fn interest(&self) -> Interest {
+        if self.stage == Stage::Idle { Interest::None } else { self.interest }
     }
 
     /// Whether the round only gets messages, and the last sync is recent and covers all publishes.

@@ -245,6 +245,10 @@ fn parse_stream(spec: &QueueSpec) -> Result<Option<String>> {
 }
 
 impl QueueSettings {
+    pub(crate) fn has_length_limit(&self) -> bool {
+        self.max_length.is_some() || self.max_bytes.is_some()
+    }
+
     pub(crate) fn parse(spec: &QueueSpec) -> Result<Self> {
         let name = &spec.name;
         let arguments = Arguments::of_queue(name, &spec.arguments);

@@ -17,7 +17,7 @@ use crate::queues::store::Waiter;
 use crate::queues::stream_filter::StreamFilter;
 use crate::queues::value::{Table, Value};
 use crate::queues::{
-    admin, consume, dispatch, forward, lifecycle, names, operations, policy_admin, publish, requests, streams,
+    admin, consume, dispatch, forward, lifecycle, names, operations, policy_admin, publish, release, requests, streams,
 };
 use base::Mono;
 use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Permissions};
@@ -317,6 +317,11 @@ impl VirtualHost {
         self.parts.memory_bytes()
     }
 
+    #[cfg(test)]
+    pub(crate) fn window_entries(&self) -> usize {
+        self.parts.cache.window_entries
+    }
+
     /// Includes the numbers of connections and channels.
     pub(crate) fn metrics(&self) -> Vec<Metric> {
         admin::metrics(&self.parts)
@@ -341,6 +346,7 @@ fn step(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     if is_busy {
         parts.schedule.wake(id);
     } else {
+        release::step(parts, id, env);
         lifecycle::rest(parts, id, env);
     }
 }

@@ -12,6 +12,8 @@ use crate::queues::outbox::Purpose;
 use crate::queues::parts::Parts;
 use crate::queues::policy::Policy;
 use crate::queues::queue::{Inherited, Phase};
+use crate::queues::read_ahead::Content;
+use crate::queues::released::Released;
 use crate::queues::store::{self, Waiter};
 use crate::queues::unforwarded::{Awaited, Unforwarded};
 use crate::queues::{forward, publish, purge};
@@ -20,7 +22,7 @@ use service::{ConsumerId, Env, Start};
 use std::time::Duration;
 
 const RETRY: Duration = Duration::from_secs(2);
-/// How often a queue with a backlog counts it, without and with a maximum length.
+/// How often a queue with a backlog counts it: usually, and with a maximum length if it is long or has other producers.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 const LIMITED_COUNT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long an auto-delete queue waits for the consumers that a restart has disconnected.
@@ -202,6 +204,7 @@ fn fail(parts: &mut Parts, id: QueueId, error: Error, env: &mut dyn Env) {
     queue.inherited = queue.definition.was_consumed.then(Inherited::default);
     queue.stranded = 0;
     queue.window.clear(&mut parts.cache);
+    queue.released = Released::default();
     queue.regulate(&mut parts.cache, env);
     let is_new = queue.is_new;
     refuse_waiting(parts, id, &error, env);
@@ -319,6 +322,7 @@ fn release(parts: &mut Parts, id: QueueId, is_subscribed: bool, env: &mut dyn En
     parts.counters.dead_letters_dropped += queue.window.dead_count() as u64;
     queue.awaited = Awaited::default();
     queue.window.clear(&mut parts.cache);
+    queue.released = Released::default();
     queue.regulate(&mut parts.cache, env);
     parts.schedule.forget(id);
     parts.cleanup.adopt(&queue, is_subscribed, env);
@@ -339,7 +343,13 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         || queue.backlog.stored().messages > 0
         || queue.length() + queue.unsettled >= READ_AHEAD_MESSAGES as u64;
     if may_lag && !is_counting {
-        let interval = if settings.max_length.is_some() { LIMITED_COUNT_INTERVAL } else { COUNT_INTERVAL };
+        let needs_frequent_counts =
+            queue.read_ahead.content != Content::Plain || queue.length() >= READ_AHEAD_MESSAGES as u64;
+        let interval = if settings.max_length.is_some() && needs_frequent_counts {
+            LIMITED_COUNT_INTERVAL
+        } else {
+            COUNT_INTERVAL
+        };
         queue.count_at.get_or_insert_with(|| now.mono + interval);
     }
     if queue.needs_index() && !queue.is_reading && parts.cache.window_entries >= INDEXED_ENTRIES_MAX {

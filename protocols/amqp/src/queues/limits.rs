@@ -34,6 +34,10 @@ pub(crate) const CACHE_BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 128
 pub(crate) const CACHE_BYTES_MIN: usize = CACHE_BYTES_MAX / 32;
 pub(crate) const READ_AHEAD_MESSAGES: usize = if cfg!(test) { 20 } else { 2_000 };
 pub(crate) const READ_AHEAD_BYTES: u64 = 2 << 20;
+/// The memory of all windows, beyond which a queue reads only what it needs or is about to use.
+pub(crate) const READ_AHEAD_BUDGET_BYTES: usize = if cfg!(test) { 1 << 20 } else { 64 << 20 };
+/// A window of up to this many messages does not count against that budget, and stays when its queue is idle.
+pub(crate) const SMALL_WINDOW_MESSAGES: usize = 4;
 /// Beyond this many entries in all windows, no queue reads further than its read-ahead.
 pub(crate) const INDEXED_ENTRIES_MAX: usize = if cfg!(test) { 10_000 } else { 1_000_000 };
 /// Beyond this many, only a queue with an empty window reads.

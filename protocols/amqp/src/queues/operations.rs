@@ -8,6 +8,8 @@ use crate::queues::error::{Error, ErrorKind, Result, check_limit, invalid, not_f
 use crate::queues::limits::{PUBLISH_WAIT, REQUESTS_PER_QUEUE_MAX, STEP_MESSAGES};
 use crate::queues::parts::Parts;
 use crate::queues::queue::{Phase, Queue};
+use crate::queues::read_ahead::{Content, Extent};
+use crate::queues::released::Released;
 use crate::queues::store::Waiter;
 use crate::queues::unforwarded::Awaited;
 use crate::queues::{lifecycle, purge, streams};
@@ -18,7 +20,7 @@ use std::time::Duration;
 const SETTLING_STEPS: usize = 10_000;
 const SYNC_TIME: Duration = Duration::from_secs(1);
 /// A priority queue reads its backlog before the first delivery.
-const SORTING_TIME: Duration = Duration::from_secs(10);
+const SORTING_TIME: Duration = Duration::from_secs(30);
 /// After this many syncs without a message, requests stop waiting for the unread entries.
 const STALLED_SYNCS_MAX: u32 = 5;
 const DEFERRAL: Duration = Duration::from_millis(50);
@@ -42,6 +44,9 @@ pub(crate) fn submit(parts: &mut Parts, id: QueueId, operation: Operation, env: 
     definition.was_consumed |= definition.had_consumer || matches!(operation, Operation::Get { .. });
     if before != (definition.had_consumer, definition.was_consumed) && definition.survives_restart() {
         queue.record(&mut parts.store, env);
+    }
+    if matches!(operation, Operation::Consume(..) | Operation::Get { .. }) {
+        queue.read_ahead.on_request(env.now().mono);
     }
     match operation {
         // A queue that cannot be read can still be deleted.
@@ -94,6 +99,7 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         barrier.sync_deadline = env.now().mono;
     }
     barrier.was_paused = false;
+    barrier.was_paced = false;
     barrier.is_stale = false;
     queue.regulate(&mut parts.cache, env);
     queue.barrier.reading_from = queue.is_reading.then_some(queue.window.sequence);
@@ -105,7 +111,8 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
 
 pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mut dyn Env) {
     let Some(queue) = parts.queues.by_sync.remove(&ticket).and_then(|id| parts.queues.get_mut(id)) else { return };
-    if queue.phase == Phase::Counting(ticket) {
+    let is_first = queue.phase == Phase::Counting(ticket);
+    if is_first {
         queue.phase = Phase::Open;
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
         queue.barrier.stage = Stage::Settling(SETTLING_STEPS);
@@ -128,8 +135,25 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mu
         return;
     }
     queue.window.drop_removed(&mut parts.cache);
+    // The first sync finds the messages of earlier runs. A later one finds those of other producers, or those that are not due.
+    if !is_first && unread > queue.backlog.expected.messages {
+        queue.read_ahead.on_mixed_entry();
+    }
     queue.backlog.on_synced(unread);
+    if unread == 0 {
+        queue.released = Released::default();
+    }
+    if unread == 0 && queue.read_ahead.content == Content::MixedReleased {
+        queue.read_ahead.content = Content::Mixed;
+    }
     parts.schedule.wake(queue.id);
+}
+
+/// Whether the queue has paused early in the sync, and has found since that the round's requests need it to read further.
+fn must_sync_again(queue: &Queue) -> bool {
+    let barrier = &queue.barrier;
+    let reads_further = queue.is_reading && queue.read_ahead.extent == Extent::Full;
+    barrier.was_paced && reads_further && !barrier.has_synced_again && !barrier.round.is_empty()
 }
 
 /// Answers one request if the queue `is_idle` or has had its time to settle. Returns whether anything has changed.
@@ -139,6 +163,11 @@ pub(crate) fn finish_next(parts: &mut Parts, id: QueueId, is_idle: bool, env: &m
     *steps = steps.saturating_sub(1);
     if !is_idle && *steps > 0 {
         return false;
+    }
+    if must_sync_again(queue) {
+        queue.barrier.has_synced_again = true;
+        queue.barrier.stage = Stage::Purging;
+        return true;
     }
     let Some(operation) = queue.barrier.round.pop_front() else {
         queue.barrier.stage = Stage::Idle;

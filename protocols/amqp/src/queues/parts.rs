@@ -15,14 +15,14 @@ use crate::queues::store::Store;
 use crate::queues::stream_readers::StreamReaders;
 use crate::queues::traffic::Traffic;
 use crate::queues::warnings::Warnings;
+use crate::queues::window::ENTRY_BYTES;
 use service::{ClientId, Permissions};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// Roughly the memory of a queue with its reader and writer, of an exchange or consumer, and of a message without its body.
+/// Roughly the memory of a queue with its reader and writer, and of an exchange or consumer.
 pub(crate) const QUEUE_BYTES: usize = 8 << 10;
 pub(crate) const OBJECT_BYTES: usize = 768;
-const ENTRY_BYTES: usize = 384;
 
 #[derive(Default)]
 pub(crate) struct Parts {
@@ -58,7 +58,8 @@ impl Parts {
             + self.policies.bytes
             + self.expressions.bytes
             + self.streams.bytes;
-        queues + objects + (cache.window_entries + channels.unsettled) * ENTRY_BYTES + cache.bytes + outbox.bytes
+        let entries = (cache.window_entries + channels.unsettled) * ENTRY_BYTES;
+        queues + objects + entries + cache.released_bytes + cache.bytes + outbox.bytes
     }
 
     /// Attaches a client, or replaces its permissions.

@@ -297,11 +297,15 @@ pub(crate) fn send(parts: &mut Parts, targets: Targets, mut message: Message, pu
     targets.queues.into_iter().for_each(|queue| enqueue(parts, queue, job, stored.clone(), env));
 }
 
-/// Adds to a message what only some queues need, and records that a quorum queue gets a high priority.
+/// Adds to a message what only some queues need, and tells the queues of its TTL, delay or high priority.
 fn prepare_for_queues(parts: &mut Parts, queues: &[QueueId], message: &mut Message, env: &mut dyn Env) {
     let mut needs_keys = false;
     for id in queues {
         let Some(queue) = parts.queues.get_mut(*id) else { continue };
+        queue.read_ahead.has_expirations |= message.ttl_ms.is_some();
+        if message.deliver_at_ms.is_some() {
+            queue.read_ahead.on_mixed_entry();
+        }
         let settings = &queue.settings;
         let has_priorities = &mut queue.definition.has_priorities;
         needs_keys |= settings.dead_letter_exchange.is_some() && settings.dead_letter_key.is_none();

@@ -2,27 +2,29 @@
 
 use crate::queues::api::{ConsumerHandle, Outcome, QueueId};
 use crate::queues::backlog::Backlog;
-use crate::queues::barrier::{Barrier, Stage};
+use crate::queues::barrier::{Barrier, Interest, Stage};
 use crate::queues::cache::Cache;
 use crate::queues::definition::{Overflow, QueueDefinition, QueueSettings};
 use crate::queues::error::Error;
 use crate::queues::groups::{Bucket, Groups};
 use crate::queues::limits::{
-    DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX,
+    DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, SMALL_WINDOW_MESSAGES, WINDOW_ENTRIES_MAX,
 };
 use crate::queues::outbox::{JobId, Outgoing};
 use crate::queues::policy::Policy;
 use crate::queues::purge_state::{Purge, SCHEDULED_AT, is_through};
+use crate::queues::read_ahead::{Content, Extent, ReadAhead};
 use crate::queues::reason::Reason;
+use crate::queues::released::Released;
 use crate::queues::rotation::Rotation;
 use crate::queues::store::{self, Store, Waiter};
 use crate::queues::traffic::Traffic;
 use crate::queues::unforwarded::Awaited;
-use crate::queues::window::{Cursor, Entry, Window};
+use crate::queues::window::{Cursor, Entry, Source, Window};
 use crate::queues::{filter, mapping, names, regions};
 use base::{FixedMap, Mono, Position, earliest};
 use selector::Rule;
-use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
+use service::{ClientId, ConsumerId, Env, MessageId, Received, Ticket, Version};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -60,6 +62,10 @@ pub(crate) struct Inherited {
 }
 
 impl Inherited {
+    pub(crate) fn is_known_to_include(&self, id: MessageId) -> bool {
+        self.ends.as_ref().is_some_and(|ends| is_through(id, ends))
+    }
+
     fn includes(&self, received: &Received) -> bool {
         let is_in_backlog = self.ends.as_ref().is_none_or(|ends| is_through(received.id, ends));
         (is_in_backlog && !base::seeded::is_active("AmqpRedeliveredByPublishTime"))
@@ -67,6 +73,14 @@ impl Inherited {
             // The publish time of a Kafka record is that of its arrival here.
             || (received.is_replicated && received.message.event_time_ms.is_some_and(|ms| ms <= self.before_ms))
     }
+}
+
+/// A queue's part of the totals in [`Cache`].
+#[derive(Default)]
+struct Share {
+    window_entries: usize,
+    read_ahead_bytes: usize,
+    released_bytes: usize,
 }
 
 #[derive(Default)]
@@ -100,8 +114,9 @@ pub(crate) struct Queue {
     pub due_jobs: BTreeMap<JobId, Mono>,
     pub backlog: Backlog,
     pub window: Window,
-    /// Its share of `Cache::window_entries`.
-    counted_entries: usize,
+    pub read_ahead: ReadAhead,
+    pub released: Released,
+    share: Share,
     /// The window's sequence when no consumer could take more.
     pub offered: u64,
     /// The selector of a topic subscription, and how far it has been applied.
@@ -159,7 +174,39 @@ impl Queue {
         let needs_sizes = self.settings.max_bytes.is_some() && self.backlog.has_unknown_sizes();
         let needs_count = self.may_be_too_long() && !self.is_too_long_with(self.backlog.own_stored());
         !self.settings.is_stream()
-            && (self.has_priorities() || needs_sizes || needs_count || self.rotation.searches_backlog())
+            && (self.needs_priorities() || needs_sizes || needs_count || self.rotation.searches_backlog())
+    }
+
+    /// Whether it has priorities, and delivers, expires or drops messages in their order.
+    fn needs_priorities(&self) -> bool {
+        let settings = &self.settings;
+        let has_ttl = settings.message_ttl_ms.is_some() || self.read_ahead.has_expirations;
+        let may_drop = settings.overflow == Overflow::DropHead && settings.has_length_limit();
+        self.has_priorities() && (self.has_readers() || self.read_ahead.is_in_use || has_ttl || may_drop)
+    }
+
+    /// Whether consumers or browsers read its window. Those of a stream scan the log instead.
+    pub(crate) fn has_readers(&self) -> bool {
+        self.rotation.members().len() > 0 && !self.settings.is_stream()
+    }
+
+    /// Whether it reads further than it is about to use, if there is spare memory.
+    fn wants_full_read_ahead(&self) -> bool {
+        let read_ahead = &self.read_ahead;
+        if self.has_readers() || read_ahead.content == Content::Mixed {
+            return true;
+        }
+        // A backlog from before a restart is examined once, when a client first needs its length.
+        let may_be_mixed = read_ahead.content == Content::MixedReleased || self.released.is_empty();
+        let must_count = may_be_mixed && self.backlog.has_unknown_entries();
+        match self.barrier.interest() {
+            Interest::None => false,
+            Interest::Get => must_count,
+            // The length excludes the messages that are about to expire.
+            Interest::Length => must_count || read_ahead.is_moving(),
+            // Its first deliveries follow the response at once, without the messages that have arrived with a TTL of 0.
+            Interest::Consume => true,
+        }
     }
 
     /// The messages that wait for a consumer. It is an estimate if other producers send batches.
@@ -236,16 +283,22 @@ impl Queue {
     pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
         let is_discarded_elsewhere = regions::is_discarded_elsewhere(&received, env);
         let is_delivered_elsewhere = regions::is_delivered_elsewhere(&received, env);
+        self.read_ahead.on_received();
         let awaited = self.awaited.take(received.id, received.publish_time_ms);
         let Some(reader) = self.reader.filter(|_| self.phase != Phase::Deleted || awaited.is_some()) else {
             return self.regulate(cache, env);
         };
         let is_purged = self.track_purge(reader, &received, env) && awaited.is_none();
-        let is_redelivered = (received.is_rewound && self.definition.was_consumed)
+        let released_count = self.released.take_delivery_count(received.id);
+        let is_redelivered = released_count.is_some()
+            || (received.is_rewound && self.definition.was_consumed)
             || self.inherited.as_ref().is_some_and(|inherited| inherited.includes(&received));
         let entry = Entry::new(reader, &received);
         let Received { id, message, publish_time_ms, is_own, .. } = received;
-        if is_own {
+        if entry.source != Source::Service {
+            self.read_ahead.on_mixed_entry();
+        }
+        if is_own || (entry.source == Source::Service && self.released.covers(id)) {
             self.backlog.on_read_own(entry.body_bytes);
         } else {
             self.backlog.on_read_other(id, entry.body_bytes);
@@ -267,6 +320,7 @@ impl Queue {
         let size = message.size();
         let rank = settings.rank(message.priority);
         self.definition.has_priorities |= rank > 0 && settings.has_two_priorities();
+        self.read_ahead.has_expirations |= message.ttl_ms.is_some();
         let stored_count =
             settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
         let reason = settings.keeps_dead_letters().then(|| cache.delivery_counts.reason(id, publish_time_ms, env));
@@ -283,7 +337,7 @@ impl Queue {
             size,
             is_redelivered,
             is_discarded_elsewhere,
-            delivery_count: stored_count.unwrap_or(0),
+            delivery_count: released_count.or(stored_count).unwrap_or(0),
             ..entry
         };
         if self.is_delay_queue() {
@@ -330,12 +384,17 @@ impl Queue {
     pub(crate) fn regulate(&mut self, cache: &mut Cache, env: &mut dyn Env) {
         let ready = self.window.ready_count();
         let dead = self.window.dead_count();
-        cache.window_entries = cache.window_entries + ready + dead - self.counted_entries;
-        self.counted_entries = ready + dead;
+        self.update_share(cache);
+        self.read_ahead.update(ready, env.now().mono);
+        let is_indexing = self.needs_index() && cache.window_entries < INDEXED_ENTRIES_MAX;
+        // A consumer that skips the messages of other consumers' groups depends on the read-ahead.
+        let is_full =
+            is_indexing || self.rotation.has_starved() || (cache.has_spare_memory() && self.wants_full_read_ahead());
+        self.read_ahead.extent = if is_full { Extent::Full } else { Extent::Paced };
         // A paused queue resumes at half its read-ahead.
         let shift = u32::from(!self.is_reading);
-        let is_short = ready < READ_AHEAD_MESSAGES >> shift && self.window.bytes < READ_AHEAD_BYTES >> shift;
-        let is_indexing = self.needs_index() && cache.window_entries < INDEXED_ENTRIES_MAX;
+        let target = (self.read_ahead.target() >> shift).max(1);
+        let is_short = ready < target && self.window.bytes < READ_AHEAD_BYTES >> shift;
         let may_grow = cache.window_entries < WINDOW_ENTRIES_MAX && !cache.is_short_of_memory;
         let has_room = dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || may_grow);
         let wants_more = (is_short || is_indexing) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
@@ -343,11 +402,36 @@ impl Queue {
         let is_reading =
             !self.awaited.is_empty() || (self.phase == Phase::Open && (is_purging || (has_room && wants_more)));
         self.barrier.was_paused |= !is_reading;
-        if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
+        self.barrier.was_paced |= !is_reading && !is_full;
+        self.set_reading(is_reading, env);
+    }
+
+    fn update_share(&mut self, cache: &mut Cache) {
+        let ready = self.window.ready_count();
+        let share = Share {
+            window_entries: ready + self.window.dead_count(),
+            read_ahead_bytes: if ready > SMALL_WINDOW_MESSAGES { self.window.memory_bytes() } else { 0 },
+            released_bytes: self.released.memory_bytes(),
+        };
+        cache.window_entries = cache.window_entries + share.window_entries - self.share.window_entries;
+        cache.read_ahead_bytes = cache.read_ahead_bytes + share.read_ahead_bytes - self.share.read_ahead_bytes;
+        cache.released_bytes = cache.released_bytes + share.released_bytes - self.share.released_bytes;
+        self.share = share;
+    }
+
+    fn set_reading(&mut self, is_reading: bool, env: &mut dyn Env) {
+        let was_reading = std::mem::replace(&mut self.is_reading, is_reading);
+        let Some(reader) = self.reader else { return };
+        let limit = self.read_ahead.request_size();
+        if is_reading && (!was_reading || limit != self.read_ahead.limit) {
+            env.set_read_limit(reader, limit);
+            self.read_ahead.limit = limit;
+            self.read_ahead.peak_limit = self.read_ahead.peak_limit.max(limit);
+        }
+        if is_reading != was_reading {
             env.set_reading(reader, is_reading);
             self.regulated_at = env.now().mono;
         }
-        self.is_reading = is_reading;
     }
 
     /// Unix milliseconds.
@@ -476,6 +560,9 @@ impl Queues {
         queue.backlog.inherited_bytes = queue.definition.stream_bytes;
         queue.window.turn = queue.settings.has_two_priorities().then_some(0);
         queue.rule = filter::parse(queue.selector()).ok().flatten();
+        if queue.definition.subscription.is_some() {
+            queue.read_ahead.on_mixed_entry();
+        }
         self.selector_bytes += queue.selector().map_or(0, str::len);
         if queue.is_delay_queue() {
             self.delay_queue = Some(id);

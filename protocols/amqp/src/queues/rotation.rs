@@ -109,6 +109,10 @@ impl Rotation {
         self.starved_at = None;
     }
 
+    pub(crate) fn has_starved(&self) -> bool {
+        !self.starved.is_empty()
+    }
+
     pub(crate) fn searches_backlog(&self) -> bool {
         self.starved.last().is_some_and(|(searches_backlog, _)| *searches_backlog)
     }

@@ -10,6 +10,10 @@ use service::{ConsumerId, Env, MessageId, Received};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// Roughly the memory of an [`Entry`] in the trees of its window and of the host, which are about half full.
+pub(crate) const ENTRY_BYTES: usize = 384;
+/// The same in the subscription, which charges the tenant itself.
+const PENDING_ENTRY_BYTES: usize = 256;
 const RELOAD_MESSAGES: usize = 256;
 const RELOAD_BYTES: usize = CACHE_BYTES_MAX / 128;
 const SEQUENCE_BITS: u32 = 56;
@@ -30,11 +34,35 @@ impl Key {
     }
 }
 
+/// How a message counts while it is in the backlog.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// Some run of the service has published it, so it is one entry.
+    Service,
+    /// Another producer has published it, possibly in a batch.
+    Other,
+    /// It had a delivery delay, so its place in the log is not its place in the queue.
+    Scheduled,
+}
+
+impl Source {
+    pub(crate) fn of(received: &Received) -> Self {
+        if received.message.deliver_at_ms.is_some() {
+            Self::Scheduled
+        } else if received.is_from_service {
+            Self::Service
+        } else {
+            Self::Other
+        }
+    }
+}
+
 /// An unacknowledged message. It moves between a window, a channel and the outbox.
 pub(crate) struct Entry {
     pub key: Key,
     pub reader: ConsumerId,
     pub id: MessageId,
+    pub source: Source,
     pub slot: Slot,
     pub size: usize,
     pub body_bytes: u64,
@@ -62,6 +90,7 @@ impl Entry {
             key: Key::default(),
             reader,
             id: received.id,
+            source: Source::of(received),
             slot: Slot::default(),
             size: 0,
             body_bytes: received.message.payload.len() as u64,
@@ -133,6 +162,8 @@ pub(crate) struct Window {
     pub sequence: u64,
     /// Of the bodies of ready messages.
     pub bytes: u64,
+    /// Of their decoded messages, whether or not the cache has those.
+    message_bytes: usize,
     /// Counts up to [`TURNS`] in a queue whose two priorities share the deliveries.
     pub turn: Option<u8>,
 }
@@ -140,6 +171,11 @@ pub(crate) struct Window {
 impl Window {
     pub(crate) fn ready_count(&self) -> usize {
         self.ready.len()
+    }
+
+    /// What the ready messages cost the node while the cache has them.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.ready.len() * (ENTRY_BYTES + PENDING_ENTRY_BYTES) + self.message_bytes
     }
 
     pub(crate) fn dead_count(&self) -> usize {
@@ -181,6 +217,7 @@ impl Window {
 
     pub(crate) fn insert(&mut self, entry: Entry) {
         self.bytes += entry.body_bytes;
+        self.message_bytes += entry.size;
         self.ready.insert(entry.key, entry);
     }
 
@@ -191,11 +228,23 @@ impl Window {
     }
 
     pub(crate) fn take(&mut self, key: Key) -> Option<Entry> {
-        let entry = self.ready.remove(&key)?;
-        self.bytes -= entry.body_bytes;
-        self.requeued.remove(&entry.requeued_as);
+        let entry = self.remove(key)?;
         self.turn = self.turn.map(|turn| (turn + 1) % TURNS);
         Some(entry)
+    }
+
+    /// Unlike [`Self::take`], it uses up no turn of a priority.
+    pub(crate) fn remove(&mut self, key: Key) -> Option<Entry> {
+        let entry = self.ready.remove(&key)?;
+        self.bytes -= entry.body_bytes;
+        self.message_bytes -= entry.size;
+        self.requeued.remove(&entry.requeued_as);
+        Some(entry)
+    }
+
+    /// The ready messages, starting with the newest of the lowest priority.
+    pub(crate) fn last_to_first(&self) -> impl Iterator<Item = &Entry> {
+        self.ready.values().rev()
     }
 
     pub(crate) fn take_head(&mut self) -> Option<Entry> {
@@ -291,6 +340,7 @@ impl Window {
         let is_removed = |key: &Key, entry: &mut Entry| removed.get(&entry.id).is_some_and(|at| key.sequence() <= *at);
         for (_, entry) in self.ready.extract_if(.., is_removed) {
             self.bytes -= entry.body_bytes;
+            self.message_bytes -= entry.size;
             self.requeued.remove(&entry.requeued_as);
             cache.remove(entry.slot);
         }
@@ -301,6 +351,7 @@ impl Window {
         std::mem::take(&mut self.ready).values().for_each(|entry| cache.remove(entry.slot));
         self.requeued.clear();
         self.bytes = 0;
+        self.message_bytes = 0;
     }
 
     /// Forgets all messages without acknowledging them.

@@ -82,6 +82,7 @@ fn priorities_order_a_backlog_that_exceeds_the_cache() {
     for n in 0..3_000 {
         f.send(Target::Queue("q"), Message { priority: Some((n % 5) as u8), ..numbered("", n) }, None).unwrap();
     }
+    f.consume(ConsumeSpec { needs_credit: true, ..from("q") });
     assert_eq!(f.count("q"), Ok(3_000));
     assert!((CACHE_BYTES_MAX / 2..=CACHE_BYTES_MAX).contains(&(f.metric("cache_bytes") as usize)));
     let consumer = f.consume(ConsumeSpec { is_auto_ack: true, ..from("q") });
@@ -195,6 +196,7 @@ fn a_message_of_1_0_without_a_priority_ranks_as_4() {
 fn a_backlog_beyond_the_index_is_reported_and_stops_no_other_queue() {
     let mut f = Fixture::with_queue(&[("x-max-priority", Value::I32(1))]);
     f.declare(durable("plain", &[]));
+    f.consume(ConsumeSpec { needs_credit: true, ..from("q") });
     f.fill("q", 0..2 * INDEXED_ENTRIES_MAX as i64);
     assert_eq!(f.count("q"), Ok(2 * INDEXED_ENTRIES_MAX as u64));
     assert!(f.has_warned("of queue 'q' miss its newest messages"));

@@ -260,6 +260,12 @@ impl Fixture {
         self.host.service.metrics().iter().find(|metric| metric.name == format!("meridian_amqp_{name}")).unwrap().value
     }
 
+    /// In the windows of all queues.
+    pub(super) fn held_messages(&mut self) -> usize {
+        self.host.settle();
+        VHOST.with_borrow(VirtualHost::window_entries)
+    }
+
     pub(super) fn put_policy(&mut self, name: &str, body: serde_json::Value) -> AdminResponse {
         let path = [AdminRequest::DECLARE, "policies", name].map(str::to_owned).to_vec();
         let request = AdminRequest { path, body: Some(body), ..AdminRequest::default() };
