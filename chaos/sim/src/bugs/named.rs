@@ -73,17 +73,17 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "MqttSplitDropsQueues", workload: Workload::MqttShards, seed: 10 },
     // AMQP
     // A publish is confirmed when it is routed.
-    NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 4 },
+    NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 10 },
     // After a restart, the backlog is not flagged as redelivered.
     NamedBug { name: "AmqpRestartClearsRedelivered", workload: Workload::Amqp, seed: 2 },
     // That backlog is recognized by its publish times, which come from other clocks.
     NamedBug { name: "AmqpRedeliveredByPublishTime", workload: Workload::Amqp, seed: 33 },
     // Closing a channel removes its unacknowledged messages.
-    NamedBug { name: "AmqpCloseDropsUnacked", workload: Workload::Amqp, seed: 3 },
+    NamedBug { name: "AmqpCloseDropsUnacked", workload: Workload::Amqp, seed: 2 },
     // A binding is kept only in memory.
     NamedBug { name: "AmqpBindingNotStored", workload: Workload::Amqp, seed: 4 },
     // A dead letter leaves its queue before its target has stored it.
-    NamedBug { name: "AmqpDeadLetterAckedEarly", workload: Workload::Amqp, seed: 22 },
+    NamedBug { name: "AmqpDeadLetterAckedEarly", workload: Workload::Amqp, seed: 4 },
     // The next commit includes what was rolled back.
     NamedBug { name: "AmqpRollbackIgnored", workload: Workload::Amqp, seed: 3 },
     // New link credit does not count the transfers that crossed the flow frame.
