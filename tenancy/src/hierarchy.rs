@@ -63,6 +63,16 @@ pub struct LimitId {
     slot: u32,
     /// Distinguishes successive users of the slot (I2).
     generation: u64,
+    /// Its path omits the namespace and the tenant.
+    is_topic_only: bool,
+}
+
+impl LimitId {
+    /// A handle that charges and waits for only the topic's own rate.
+    #[must_use]
+    pub fn topic_only(self) -> Self {
+        Self { is_topic_only: true, ..self }
+    }
 }
 
 /// A node that several topics share.
@@ -106,7 +116,7 @@ impl HierarchicalLimit {
         let slot = self.insert(now, LimitLevel::Topic, Some(namespace), None);
         let node = self.node_mut(slot);
         node.ref_count = 1;
-        let id = LimitId { slot, generation: node.generation };
+        let id = LimitId { slot, generation: node.generation, is_topic_only: false };
         self.reconfigure(now, id, rates);
         id
     }
@@ -192,7 +202,7 @@ impl HierarchicalLimit {
     /// Topic, namespace, tenant; nothing for a closed id.
     fn path(&self, id: LimitId) -> impl Iterator<Item = u32> + use<> {
         let first = self.is_open(id).then_some(id.slot);
-        let second = first.and_then(|slot| self.node(slot).parent);
+        let second = first.filter(|_| !id.is_topic_only).and_then(|slot| self.node(slot).parent);
         let third = second.and_then(|slot| self.node(slot).parent);
         [first, second, third].into_iter().flatten()
     }

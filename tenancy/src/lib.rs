@@ -80,7 +80,7 @@ pub use directory::kafka_log::{
     KafkaLog,
 };
 pub use directory::queues::is_temporary_topic;
-pub use directory::services::{RESTORING_SERVICES, ServiceTopic};
+pub use directory::services::{RESTORING_SERVICES, ServiceTopic, is_state_log};
 pub use directory::topic_ids::{TopicId, TopicInfo};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicDigests, TopicRecord};
 pub use effective::{EffectiveLimits, EffectivePolicies, EffectiveRates, EffectiveStorage, PolicySources};

@@ -185,3 +185,13 @@ fn each_shard_has_a_bundle_of_its_own() {
         assert_eq!(used.len(), usize::from(count));
     }
 }
+
+#[test]
+fn only_the_logs_of_services_groups_and_transactions_are_state_logs() {
+    let is_state_log = |local: &str| tenancy::is_state_log(&TopicName::parse(&format!("acme/orders/{local}")).unwrap());
+    let of_services =
+        ["__transaction_mqtt", "__transaction_mqtt_shard_1", "__transaction_mqtt_peers", "__transaction_amqp"];
+    let of_coordinators = [TopicName::GROUP_COORDINATOR, TopicName::COMMIT_LOG, TopicName::TXN_LOG];
+    assert!(of_services.into_iter().chain(of_coordinators).all(is_state_log));
+    assert!(!["mqtt", "__transaction_amqp_delayed", TopicName::LEGACY_GROUPS].into_iter().any(is_state_log));
+}

@@ -63,6 +63,7 @@ mod reason;
 mod regions;
 mod release;
 mod released;
+mod replies;
 mod requests;
 mod rotation;
 mod routing;

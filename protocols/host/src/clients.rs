@@ -5,6 +5,7 @@
 //! - I2  a client without pending publishes or unwritten output is never held back by the others.
 //! - I3  the input of a closed connection is processed, unless too much of it waits or it waits for the client to read.
 
+use crate::deliveries::DeliveryMeter;
 use crate::io::Effect;
 use crate::roles::RoleThrottle;
 use base::Mono;
@@ -50,6 +51,7 @@ struct Client {
 pub(crate) struct Connections {
     all: BTreeMap<ClientId, Client>,
     pub roles: RoleThrottle,
+    pub deliveries: DeliveryMeter,
     scheduled: VecDeque<ClientId>,
     with_output: Vec<ClientId>,
     /// Clients whose data waits for a rate.
@@ -64,6 +66,7 @@ pub(crate) struct Connections {
 impl Connections {
     pub(crate) fn add(&mut self, id: ClientId) {
         self.all.insert(id, Client::default());
+        self.deliveries.add(id);
     }
 
     pub(crate) fn contains(&self, id: ClientId) -> bool {
@@ -151,8 +154,9 @@ impl Connections {
         }
     }
 
-    /// Resumes the clients that have waited for the quotas of their roles.
+    /// Resumes the clients that have waited for the shared dispatch rates, or for the quotas of their roles.
     pub(crate) fn resume_throttled(&mut self, now: Mono, events: &mut VecDeque<Event>) {
+        events.extend(self.deliveries.take_turns(now).into_iter().map(Event::Writable));
         while let Some((id, direction)) = self.roles.take_due(now) {
             match direction {
                 Direction::Publish => self.change(id, |_| ()),
@@ -192,8 +196,17 @@ impl Connections {
         self.publishing > 2 * ALL_PUBLISH_BYTES_MAX
     }
 
+    fn has_room(&self, id: ClientId) -> bool {
+        self.all.get(&id).is_some_and(|client| !client.is_full)
+    }
+
+    /// A client that only the shared rates hold back starts to wait for its turn.
     pub(crate) fn is_writable(&self, id: ClientId) -> bool {
-        self.all.get(&id).is_some_and(|client| !client.is_full) && !self.roles.is_waiting(id, Direction::Dispatch)
+        self.has_room(id) && !self.roles.is_waiting(id, Direction::Dispatch) && self.deliveries.admit(id)
+    }
+
+    pub(crate) fn is_throttled(&self, id: ClientId) -> bool {
+        self.roles.is_waiting(id, Direction::Dispatch) || (self.has_room(id) && self.deliveries.must_wait(id))
     }
 
     pub(crate) fn write(&mut self, id: ClientId, bytes: &[u8]) {
@@ -226,6 +239,7 @@ impl Connections {
     fn remove(&mut self, id: ClientId) -> Option<Bytes> {
         let client = self.all.remove(&id)?;
         self.roles.remove(id);
+        self.deliveries.remove(id);
         self.unwritten -= client.unwritten;
         self.detached -= client.detached;
         Some(client.output.into())

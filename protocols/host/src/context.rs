@@ -78,8 +78,6 @@ pub(crate) struct Context {
     pub bytes_in_flight: [usize; 2],
     /// The host has been told to stop, or has failed, so another one may be running.
     pub is_stopping: bool,
-    /// Readers request nothing before this time.
-    pub throttled_until: Mono,
     /// The earliest time that the running task has asked to be polled at.
     pub wake_at: Option<Mono>,
     sessions: BTreeMap<usize, NodeId>,
@@ -104,7 +102,6 @@ impl Context {
             shard_consumers: BTreeMap::new(),
             bytes_in_flight: [0; 2],
             is_stopping: false,
-            throttled_until: Mono(0),
             wake_at: None,
             sessions: BTreeMap::new(),
             last_session: LOCAL,

@@ -31,18 +31,12 @@ pub(crate) struct DeferredAdmin {
     pub responses: Vec<(Ticket, AdminResponse)>,
 }
 
-#[derive(Default)]
-pub(crate) struct Deliveries {
-    pub messages: u64,
-    pub bytes: u64,
-}
-
 /// Messages that have bypassed the log, and are yet to be charged.
 #[derive(Default)]
 pub(crate) struct Unlogged {
     pub messages: u32,
     pub bytes: u64,
-    /// A publish or dispatch rate is used up until then.
+    /// A publish rate is used up until then.
     pub throttled_until: Mono,
 }
 
@@ -53,7 +47,6 @@ pub(crate) struct HostEnv {
     pub state: StateLog,
     pub rng: Rng,
     pub deferred: DeferredAdmin,
-    pub uncharged: Deliveries,
     pub unlogged: Unlogged,
 }
 
@@ -156,39 +149,41 @@ impl Clients for HostEnv {
 
     fn charge_unlogged(&mut self, sender: ClientId, bytes: u64) {
         self.clients.roles.charge(self.cx.now.mono, sender, Direction::Publish, bytes);
-        self.uncharged.messages += 1;
-        self.uncharged.bytes += bytes;
         self.unlogged.messages += 1;
         self.unlogged.bytes += bytes;
-        self.unlogged.throttled_until = self.unlogged.throttled_until.max(self.cx.throttled_until);
         if self.cx.now.mono < self.unlogged.throttled_until {
             self.clients.throttled.insert(sender);
         }
     }
 
     fn set_admin_role(&mut self, client: ClientId, role: Option<&str>) {
-        match role {
-            Some(role) => self.clients.roles.add(self.cx.now.mono, client, role),
-            None => self.clients.roles.remove(client),
+        if let Some(role) = role {
+            self.clients.roles.add(self.cx.now.mono, client, role);
+        } else {
+            self.clients.roles.remove(client);
+            self.clients.deliveries.remove(client);
         }
     }
 
     fn throttled_until(&self, client: ClientId, action: Action) -> Option<Mono> {
-        let direction = if matches!(action, Action::Produce) { Direction::Publish } else { Direction::Dispatch };
-        self.clients.roles.waits_until(client, direction)
+        let Connections { roles, deliveries, .. } = &self.clients;
+        match action {
+            Action::Produce => roles.waits_until(client, Direction::Publish),
+            Action::Consume => roles.waits_until(client, Direction::Dispatch).max(deliveries.paused_until()),
+        }
     }
 
     fn is_throttled(&self, client: ClientId) -> bool {
-        self.clients.roles.is_waiting(client, Direction::Dispatch)
+        self.clients.is_throttled(client)
     }
 
-    fn charge_delivery(&mut self, client: ClientId, bytes: u64, is_prepaid: bool) {
+    fn is_dispatch_throttled(&self) -> bool {
+        self.clients.deliveries.is_throttling()
+    }
+
+    fn charge_delivery(&mut self, client: ClientId, bytes: u64) {
         self.clients.roles.charge(self.cx.now.mono, client, Direction::Dispatch, bytes);
-        // The broker does not charge the reads of a shard.
-        if !is_prepaid || !self.cx.config.metadata.shard.is_alone() {
-            self.uncharged.messages += 1;
-            self.uncharged.bytes += bytes;
-        }
+        self.clients.deliveries.charge(self.cx.now.mono, client, bytes);
     }
 }
 

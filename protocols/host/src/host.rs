@@ -7,7 +7,7 @@ mod tests;
 
 use crate::clients::Connections;
 use crate::context::{Context, Reply};
-use crate::env::{DeferredAdmin, Deliveries, HostEnv, Unlogged};
+use crate::env::{DeferredAdmin, HostEnv, Unlogged};
 use crate::io::{Effect, HostConfig, Input, LOCAL};
 use crate::ownership::OwnershipGate;
 use crate::state::StateLog;
@@ -80,7 +80,6 @@ impl Host {
                 state,
                 rng,
                 deferred: DeferredAdmin::default(),
-                uncharged: Deliveries::default(),
                 unlogged: Unlogged::default(),
             },
             phase: Phase::Loading,
@@ -142,7 +141,8 @@ impl Host {
             }
             Input::Node(HostEvent::Metadata(metadata)) => cx.config.metadata = metadata,
             Input::Node(HostEvent::OwnershipConfirmed) => self.unconfirmed.confirm(),
-            Input::Node(HostEvent::Throttled(time)) => cx.throttled_until = now.mono + time,
+            Input::Node(HostEvent::DispatchRate(rate)) => clients.deliveries.set_rate(now.mono, rate),
+            Input::Node(HostEvent::Throttled(time)) => clients.deliveries.pause(now.mono, now.mono + time),
             Input::Node(HostEvent::PublishThrottled(time)) => self.env.unlogged.throttled_until = now.mono + time,
             Input::Node(HostEvent::RoleQuotas(quotas)) => clients.roles.set_quotas(now.mono, quotas),
             Input::Node(HostEvent::RoleThrottled(role, direction, time)) => {
@@ -198,16 +198,15 @@ impl Host {
             self.service.advance(&mut self.env);
         }
         self.charge_tenant();
-        let HostEnv { cx, clients, topics, state, uncharged, .. } = &mut self.env;
+        let HostEnv { cx, clients, topics, state, .. } = &mut self.env;
         let is_still_owner = self.is_shutting_down && topics.state_error.is_none();
         cx.is_stopping = !is_still_owner && !matches!(self.phase, Phase::Loading | Phase::Running);
         state.flush(topics, cx);
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);
         clients.roles.take_charges(now.mono).for_each(|charge| cx.request_node(charge));
-        let Deliveries { messages, bytes } = std::mem::take(uncharged);
-        if messages > 0 {
-            cx.request_node(HostRequest::ChargeDeliveries { messages, bytes });
+        if let Some(charge) = clients.deliveries.take_charge() {
+            cx.request_node(charge);
         }
         if let Some(error) = topics.state_error.clone() {
             self.fail(error.text);
@@ -256,6 +255,7 @@ impl Host {
         };
         let throttled = self.env.clients.throttled.first().map(|_| self.env.unlogged.throttled_until);
         let throttled = earliest(throttled, self.env.clients.roles.next_deadline());
+        let throttled = earliest(throttled, self.env.clients.deliveries.next_deadline(self.env.cx.now.mono));
         earliest(earliest(own, throttled), self.env.topics.next_deadline())
     }
 

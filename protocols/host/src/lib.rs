@@ -5,17 +5,19 @@
 //! | `host` | the lifecycle, and the loop that gives the service its events |
 //! | `env` | the service's view of the three components below |
 //! | `clients` | buffers and backpressure of connections |
+//! | `deliveries`, `roles` | count deliveries, and pace clients to the shared dispatch rates and to their roles' quotas |
 //! | `ownership` | holds the input of clients until this host is confirmed |
 //! | `state` | the state table on its topic |
 //! | `topics` | routes responses and timers to `writer`, `reader` and `operation` |
 //! | `layout`, `handle`, `call` | a topic's partitions; a producer or consumer at its owner; an admin request |
 //! | `context`, `io` | sessions, request ids, inputs and effects |
 //!
-//! **Tests**  `host/tests.rs`, `state/replay.rs`, `reader/held.rs`, `clients.rs`; stock clients in `chaos/live/python/services`.
+//! **Tests**  `host/tests.rs`, `state/replay.rs`, `reader/held.rs`, `clients.rs`, `deliveries.rs`; stock clients in `chaos/live/python/services`.
 
 mod call;
 mod clients;
 mod context;
+mod deliveries;
 mod env;
 mod handle;
 mod host;

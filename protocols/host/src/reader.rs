@@ -118,7 +118,7 @@ impl Reader {
         if self.is_subscribed {
             self.poll_syncs(cx);
         }
-        let is_reading = self.is_reading && self.is_subscribed && cx.is_due(cx.throttled_until);
+        let is_reading = self.is_reading && self.is_subscribed;
         for consumer in &mut self.consumers {
             if consumer.take_lost(cx) {
                 // A subscription that has worked waits for a quota or policy to allow it again.

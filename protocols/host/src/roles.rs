@@ -4,6 +4,7 @@
 //! debt is paid: in the host's own limiter, which keeps the rate smooth, and in the broker's, which also counts other protocols,
 //! namespaces and nodes.
 
+use crate::deliveries::WAIT_MIN;
 use api::hosted::HostRequest;
 use api::usage::Amount;
 use base::Mono;
@@ -14,8 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tenancy::{Direction, RateLimiter, RoleQuotas};
 
-/// A shorter wait is not worth a wake-up.
-const WAIT_MIN: Duration = Duration::from_millis(2);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 /// A service handles a piece of input whole, so a publisher's pieces hold few messages of this size.
 const SMALL_MESSAGE_BYTES: u64 = 32;

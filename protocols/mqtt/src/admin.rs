@@ -184,7 +184,7 @@ fn explain_session(
     let mut sentences = Vec::new();
     if let Some((client, connection)) = session.client.zip(connection(ns, session)) {
         if env.is_throttled(client) {
-            sentences.push("The client's role has used up its dispatch quota.".to_owned());
+            sentences.push("A dispatch quota of the client's role, namespace or tenant is used up.".to_owned());
         } else if !env.is_writable(client) {
             sentences.push("The client does not read from its connection fast enough.".to_owned());
         } else if !session.window.has_room(connection.receive_max) {

@@ -126,7 +126,7 @@ pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env)
 }
 
 /// The member with the highest Maximum Packet Size, if the group's next message may be too large for the `chosen` one.
-fn member_for_large_message(ns: &mut Namespace, group: u64, chosen: u64) -> Option<u64> {
+fn member_for_large_message(ns: &Namespace, group: u64, chosen: u64) -> Option<u64> {
     let remote = |member: u64| ns.lender.members.get(&(member, group)).map(|remote| remote.state.packet_bytes_max);
     let own_limit = remote(chosen).or_else(|| Some(ns.sessions.get(chosen)?.packet_bytes_max))?;
     let &(limit, member) = ns.groups.get(group)?.connected.last().filter(|(limit, _)| *limit > own_limit)?;
@@ -197,7 +197,7 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
             ns.counters.delivered_bytes += body.publication.payload.len() as u64;
             env.write(client, &ns.header);
             env.write(client, &body.publication.payload);
-            env.charge_delivery(client, flight.bytes as u64, std::mem::take(&mut body.is_prepaid));
+            env.charge_delivery(client, flight.bytes as u64);
         }
     }
     // Also for a message that was discarded meanwhile, since the client may still hold its packet identifier.

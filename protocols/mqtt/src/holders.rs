@@ -101,6 +101,10 @@ impl Holders {
         self.bytes() > NAMESPACE_QUEUE_BYTES_MIN
     }
 
+    pub(crate) fn connected_bytes(&self) -> usize {
+        self.pools.connected.bytes
+    }
+
     pub(crate) fn offline_bytes(&self) -> usize {
         self.pools.offline.bytes
     }

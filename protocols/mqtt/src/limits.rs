@@ -20,6 +20,8 @@ pub(crate) const ALIASES_MAX: u16 = 64;
 pub(crate) const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// A larger queue takes no QoS 0 messages.
 pub(crate) const QUEUE_BYTES_MAX_QOS_0: usize = 32 << 20;
+/// For the queues of all connected clients, while a shared dispatch rate throttles them. Further messages wait in the log.
+pub(crate) const THROTTLED_QUEUE_BYTES_MAX: usize = QUEUE_BYTES_MAX_QOS_0 / 4;
 pub(crate) const SESSION_SUBSCRIPTION_BYTES_MAX: usize = 128 << 20;
 pub(crate) const SESSION_GROUPS_MAX: usize = 1000;
 

@@ -62,6 +62,8 @@ pub(crate) struct Log {
     pub(crate) is_subscribed: bool,
     /// The next message stays in the log until the tenant has memory for it.
     pub(crate) awaits_memory: bool,
+    /// The same, until the clients that a dispatch rate throttles have caught up.
+    pub(crate) awaits_dispatch: bool,
     /// Why the consumer failed, until there is a new one.
     pub(crate) error: Option<String>,
     retry_at: Option<Mono>,
@@ -161,6 +163,11 @@ impl Log {
             self.maybe_repeated += search.observe(&received);
         }
         self.inbox.push_back(received);
+    }
+
+    /// Whether the next message stays in the log for now.
+    pub(crate) fn is_held_back(&self) -> bool {
+        self.awaits_memory || self.awaits_dispatch
     }
 
     /// Whether the next message must wait for later ones, which may show that it was routed before.

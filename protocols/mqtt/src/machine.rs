@@ -16,8 +16,8 @@ use std::time::Duration;
 
 /// An expiry can be further away than a deadline can express.
 const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(3600);
-/// Memory that another namespace frees causes no event.
-const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Memory that another namespace frees causes no event, nor does the end of throttling.
+const HELD_LOG_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a client waits while the sessions are divided among shards.
 const SPLIT_WAIT_MAX: Duration = Duration::from_secs(10);
 
@@ -156,7 +156,7 @@ impl Machine {
             || publish::can_complete(ns);
         let deadlines = [
             has_work.then_some(now),
-            ns.log.awaits_memory.then(|| now + MEMORY_POLL_INTERVAL),
+            ns.log.is_held_back().then(|| now + HELD_LOG_POLL_INTERVAL),
             ns.connections.holds.next(),
             ns.connections.keep_alives.next(),
             ns.sessions.timers.next().filter(|_| ns.log.is_subscribed),

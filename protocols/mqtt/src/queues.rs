@@ -60,8 +60,6 @@ impl Entry {
 
 pub(crate) struct Body {
     pub(crate) publication: Publication,
-    /// Reading it from the log has paid for one delivery.
-    pub(crate) is_prepaid: bool,
     /// Unix milliseconds; known for a message from the log. It follows the publication in the row, unless that is from 0.3.0.
     publish_time_ms: Option<u64>,
     revision: Option<Revision>,
@@ -77,7 +75,6 @@ impl Body {
     fn new(publication: Publication) -> Box<Self> {
         Box::new(Self {
             publication,
-            is_prepaid: false,
             publish_time_ms: None,
             revision: None,
             references: 0,
@@ -151,9 +148,9 @@ impl Queues {
         firsts.filter_map(|id| self.bodies.get(&self.entries.get(id)?.body)?.publish_time_ms).min()
     }
 
-    pub(crate) fn get(&mut self, id: u64) -> Option<(&Entry, &mut Body)> {
+    pub(crate) fn get(&self, id: u64) -> Option<(&Entry, &Body)> {
         let entry = self.entries.get(&id)?;
-        Some((entry, self.bodies.get_mut(&entry.body)?))
+        Some((entry, self.bodies.get(&entry.body)?))
     }
 
     /// The first entry from this id on that must survive a restart.
@@ -173,7 +170,6 @@ impl Queues {
         }
         let id = self.new_id();
         let mut body = Body::new(publication);
-        body.is_prepaid = revision.is_none();
         body.revision = revision;
         body.references = 1;
         self.retained_bodies.extend(revision.zip(Some(id)));
@@ -185,13 +181,6 @@ impl Queues {
     pub(crate) fn add_logged_body(&mut self, publication: Publication, publish_time_ms: u64) -> u64 {
         let id = self.add_body(publication, None);
         self.bodies.entry(id).and_modify(|body| body.publish_time_ms = Some(publish_time_ms));
-        id
-    }
-
-    /// Like `add_body`, for a message whose first delivery is not paid for.
-    pub(crate) fn add_unlogged_body(&mut self, publication: Publication) -> u64 {
-        let id = self.add_body(publication, None);
-        self.bodies.entry(id).and_modify(|body| body.is_prepaid = false);
         id
     }
 
@@ -227,7 +216,7 @@ impl Queues {
         entry: impl FnOnce(u64) -> Entry,
         budget: &mut Budget,
     ) -> u64 {
-        let body = self.add_unlogged_body(publication);
+        let body = self.add_body(publication, None);
         let id = self.next_id;
         self.push(entry(body), budget);
         self.release_body(body);

@@ -1,6 +1,6 @@
 //! Takes each message from the log to the retained messages and to the queues of its subscribers.
 
-use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0};
+use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0, THROTTLED_QUEUE_BYTES_MAX};
 use crate::mapping::{self, Publication};
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Options};
@@ -57,12 +57,13 @@ impl Router {
             ns.checkpoints.is_writing || ns.checkpoints.is_stalled(now) || ns.receipts.needs_checkpoint();
         self.stage.is_some()
             || ns.system.queue_bytes > 0
-            || (ns.log.unrouted() > 0 && !waits_for_state && !ns.log.awaits_memory && !ns.log.is_searching())
+            || (ns.log.unrouted() > 0 && !waits_for_state && !ns.log.is_held_back() && !ns.log.is_searching())
     }
 
     pub(crate) fn advance(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
         let now = env.now().mono;
         ns.log.awaits_memory = false;
+        ns.log.awaits_dispatch = false;
         // A slice that continues a message ends with it, so that a checkpoint can start.
         let continues = self.stage.is_some();
         let end = ns.barrier.position().filter(|_| !continues);
@@ -111,7 +112,8 @@ impl Router {
             return None;
         }
         ns.log.awaits_memory = lacks_memory(ns, env);
-        if ns.log.awaits_memory {
+        ns.log.awaits_dispatch = is_ahead_of_dispatch_rate(ns, env);
+        if ns.log.is_held_back() {
             return None;
         }
         let received = ns.log.take(ns.queues.next_id())?;
@@ -184,7 +186,7 @@ impl Router {
             return None;
         }
         if self.is_system {
-            return Some(Stage::Queueing { body: ns.queues.add_unlogged_body(publication) });
+            return Some(Stage::Queueing { body: ns.queues.add_body(publication, None) });
         }
         // A slice would keep its whole batch in memory.
         publication.payload = Bytes::copy_from_slice(&publication.payload);
@@ -201,6 +203,11 @@ fn lacks_memory(ns: &Namespace, env: &dyn Env) -> bool {
     };
     (ns.queues.holders.has_backlog() || ns.log.peek().is_some_and(adds_retained))
         && env.check_growth(Growth::Traffic).is_err()
+}
+
+/// Messages that a dispatch rate holds back wait in the log, because a full queue would drop them.
+fn is_ahead_of_dispatch_rate(ns: &Namespace, env: &dyn Env) -> bool {
+    ns.queues.holders.connected_bytes() > THROTTLED_QUEUE_BYTES_MAX && env.is_dispatch_throttled()
 }
 
 /// Returns false for a further copy of a QoS 2 message.

@@ -68,6 +68,8 @@ pub struct ConsumerOptions {
     pub resumes_at: Option<u64>,
     /// Counts only for a host; see [`ConsumerSpec::mqtt_shards`].
     pub mqtt_shards: Option<u8>,
+    /// Counts only for a host; see [`ConsumerSpec::meters_deliveries`].
+    pub meters_deliveries: bool,
 }
 
 /// What a producer's metadata keys request. Each key's constant describes its effect.
@@ -83,8 +85,12 @@ pub struct ProducerOptions {
     pub awaits_fsync: bool,
 }
 
-/// In the metadata of a host's consumer: it reads for one of this many MQTT shards, which charges its deliveries instead.
+/// In the metadata of a host's consumer: it reads for one of this many MQTT shards.
 pub const MQTT_SHARDS: &str = "meridian.mqtt-shards";
+
+/// In the metadata of a host's consumer: the host reports and paces the deliveries to its clients. So its reads and acknowledgements
+/// are not billed, and only the rates of the topic and the subscription apply to them.
+pub const METERS_DELIVERIES: &str = "meridian.meters-deliveries";
 
 /// In the metadata of a consumer: the zone that its client is in (ADR 0057).
 pub const CLIENT_ZONE: &str = "meridian.zone";
@@ -93,6 +99,11 @@ impl ConsumerSpec {
     /// See [`MQTT_SHARDS`].
     pub fn mqtt_shards(&self) -> Option<u8> {
         self.options.mqtt_shards.filter(|_| self.is_host)
+    }
+
+    /// See [`METERS_DELIVERIES`]. A host of an older version does so only as one of several MQTT shards.
+    pub fn meters_deliveries(&self) -> bool {
+        self.is_host && (self.options.meters_deliveries || self.options.mqtt_shards.is_some())
     }
 
     /// The event that rejects this consumer.

@@ -3,7 +3,7 @@
 //! Pulsar's commands have no fields for them, so clients set them as metadata keys. The session decodes the keys, and topics and
 //! subscriptions read only the options.
 
-use crate::client::{ConsumerOptions, MQTT_SHARDS, ProducerOptions};
+use crate::client::{ConsumerOptions, METERS_DELIVERIES, MQTT_SHARDS, ProducerOptions};
 use crate::offsets::{BY_OFFSET, READ_UNCOMMITTED, RESUMES_AT};
 use crate::request::{
     AWAITS_FSYNC, BACKUP_READER, IMPORTER, KEEPS_OFFSETS, ONLY_EXISTING, STORED_FORMAT, WITH_COMPACTED,
@@ -36,6 +36,7 @@ impl ConsumerOptions {
             heads: Heads::requested_by(|key| metadata.contains_key(key)),
             resumes_at: metadata.get(RESUMES_AT).and_then(|text| text.parse().ok()),
             mqtt_shards: metadata.get(MQTT_SHARDS).and_then(|text| text.parse().ok()),
+            meters_deliveries: metadata.contains_key(METERS_DELIVERIES),
         }
     }
 }

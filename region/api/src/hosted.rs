@@ -11,7 +11,7 @@ use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Metadata, Permissio
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
-use tenancy::{Direction, RoleQuotas};
+use tenancy::{Direction, Rate, RoleQuotas};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServiceId {
@@ -90,9 +90,11 @@ pub enum HostRequest {
     Started,
     Forward(ConnId, ServiceEvent),
     RenewCredentials(ConnId, Box<Credentials>),
+    /// The messages that the host has sent to its clients.
     ChargeDeliveries {
-        messages: u64,
-        bytes: u64,
+        amount: Amount,
+        /// A client has had to wait for a dispatch rate.
+        was_throttled: bool,
     },
     /// For messages that bypass the log.
     ChargePublishes {
@@ -116,7 +118,9 @@ pub enum HostEvent {
     Admin(u64, AdminRequest),
     Regions(NamespaceRegions),
     Metadata(Metadata),
-    /// A dispatch quota is used up for this long.
+    /// The strictest of the dispatch rates that the host's clients share. A host starts without one.
+    DispatchRate(Rate),
+    /// One of these rates is used up for this long.
     Throttled(Duration),
     /// The same for a publish quota.
     PublishThrottled(Duration),

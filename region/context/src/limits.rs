@@ -19,15 +19,15 @@ use crate::scheduling::SchedulingClasses;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::usage::Amount;
-use base::{FixedMap, FixedSet, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
+use base::{FixedMap, FixedSet, Mono, NamespaceName, Now, OwnerId, RegionName, TenantName, TopicName};
 use roles::{RolePools, SubscriptionKey};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::{
-    Burst, Direction, Directory, DirectoryChange, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter,
-    RequestRates,
+    Burst, Direction, Directory, DirectoryChange, DispatchRate, HierarchicalLimit, LimitId, PathRates, Rate,
+    RateLimiter, RequestRates, ResourceGroup, SharedRate,
 };
 use throttle_history::{LimitScope, ThrottleHistory, ThrottleReason};
 
@@ -74,6 +74,18 @@ fn digest_time(bytes: u64) -> Duration {
 /// Removes the tenant's rate: it applies to all nodes together, so a pool enforces it.
 fn below_tenant(rates: PathRates) -> PathRates {
     PathRates { tenant: Rate::NONE, ..rates }
+}
+
+/// The strictest of the dispatch rates that all topics of a namespace share on a node.
+pub fn shared_dispatch_rate(namespace: &NamespaceName, directory: &Directory) -> Rate {
+    let policies = directory.namespace(namespace);
+    let of_namespace = policies.and_then(|policies| policies.namespace_dispatch_rate);
+    let of_tenant = directory.tenant(namespace.tenant()).and_then(|tenant| tenant.dispatch_rate);
+    let group = policies.and_then(|policies| directory.resource_group(policies.resource_group_name.as_ref()?));
+    let of_group = group.map(ResourceGroup::dispatch);
+    let of_node = directory.defaults().node_dispatch_rate.rate();
+    let rates = [of_namespace.map(DispatchRate::rate), of_tenant.map(DispatchRate::rate), of_group];
+    rates.into_iter().flatten().fold(of_node, Rate::stricter)
 }
 
 impl Default for Limits {
@@ -269,20 +281,11 @@ impl Limits {
         self.dispatch_rates(slot, self.exempt.contains(&slot)).0
     }
 
-    /// Charges a service's own deliveries to the rates above its state topic. Returns until when they are used up.
-    pub fn charge_deliveries(
-        &mut self,
-        now: Now,
-        slot: OwnerId,
-        name: &TopicName,
-        messages: u32,
-        bytes: u64,
-    ) -> Option<Mono> {
+    /// Charges a service's deliveries to the rates above its state topic. Returns until when they are used up.
+    pub fn charge_deliveries(&mut self, now: Mono, slot: OwnerId, Amount(messages, bytes): Amount) -> Option<Mono> {
         let (mut rates, _) = self.dispatch_rates(slot, false);
-        rates.charge(now.mono, messages, bytes);
-        let until = rates.blocked_until(now.mono)?;
-        self.record_dispatch_throttled(now, slot, name, None);
-        Some(until)
+        rates.charge(now, u32::try_from(messages).unwrap_or(u32::MAX), bytes);
+        rates.blocked_until(now)
     }
 
     /// Charges a role for the traffic of its clients in the service of this state topic. Returns until when they must wait.
@@ -368,6 +371,8 @@ impl DispatchLimit for TopicDispatch<'_> {
 pub struct SubscriptionDispatch<'a> {
     topic: TopicDispatch<'a>,
     own: Option<&'a mut RateLimiter>,
+    /// The rate of the topic's resource group, if `topic` has lost its pools.
+    group: Option<&'a mut SharedRate>,
     /// `None` unless the tenant has quotas for roles.
     roles: Option<((TenantName, SubscriptionKey), &'a mut RolePools)>,
     /// The roles that a dispatcher has found over their rates, for [`Limits::await_role`].
@@ -385,10 +390,18 @@ impl<'a> SubscriptionDispatch<'a> {
         self.topic.pools = None;
     }
 
+    /// Removes the rates of [`shared_dispatch_rate`]. `has_own_group`: the topic's resource group is not its namespace's, so it stays.
+    pub fn exempt_from_rates_above_topic(&mut self, has_own_group: bool) {
+        self.topic.id = self.topic.id.map(LimitId::topic_only);
+        let pools = self.topic.pools.take().filter(|_| has_own_group);
+        self.group = pools.and_then(|(pools, slot)| pools.group_dispatch(slot));
+    }
+
     fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
         Self {
             topic,
             own,
+            group: None,
             roles: None,
             throttled_roles: RefCell::default(),
             paused_until: None,
@@ -404,8 +417,10 @@ impl<'a> SubscriptionDispatch<'a> {
 
 impl DispatchLimit for SubscriptionDispatch<'_> {
     fn blocked_until(&self, now: Mono) -> Option<Mono> {
-        let own = self.own.as_ref().map(|own| own.wait_until(now)).max(self.paused_until).filter(|until| *until > now);
-        self.topic.blocked_until(now).max(own).filter(|until| self.must_wait(now, *until))
+        let own = self.own.as_ref().map(|own| own.wait_until(now));
+        let group = self.group.as_ref().map(|group| group.wait_until(now));
+        let others = own.max(group).max(self.paused_until).filter(|until| *until > now);
+        self.topic.blocked_until(now).max(others).filter(|until| self.must_wait(now, *until))
     }
 
     fn role_blocked_until(&self, now: Mono, conn: ConnId) -> Option<Mono> {
@@ -433,6 +448,9 @@ impl DispatchLimit for SubscriptionDispatch<'_> {
         self.topic.charge(now, messages, bytes);
         if let Some(own) = &mut self.own {
             own.charge(now, messages, bytes);
+        }
+        if let Some(group) = &mut self.group {
+            group.reserve(now, messages, bytes);
         }
     }
 }

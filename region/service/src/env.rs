@@ -150,7 +150,8 @@ pub trait Clients {
     /// Copies the bytes. All writes up to the end of `advance` leave together.
     fn write(&mut self, client: ClientId, bytes: &[u8]);
 
-    /// False while much is unwritten: send it no messages then. The host closes a client that lets responses pile up.
+    /// False while much is unwritten, or a dispatch rate throttles the client: send it no messages then. [`Event::Writable`]
+    /// follows. The host closes a client that lets responses pile up.
     fn is_writable(&self, client: ClientId) -> bool;
 
     /// Stops or resumes `Data`. The host also stops it by itself, while many of the client's publishes are pending or the
@@ -170,7 +171,7 @@ pub trait Clients {
     /// Writes a denial to the audit log.
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str);
 
-    /// Bills a message that bypasses the log as published and delivered. While a rate is used up, the sender's input waits.
+    /// Bills a message that bypasses the log as published. While a publish rate is used up, the sender's input waits.
     fn charge_unlogged(&mut self, sender: ClientId, bytes: u64);
 
     /// Writes a client's destructive request to the audit log, under its role.
@@ -179,19 +180,20 @@ pub trait Clients {
     /// Charges the messages of an admin request's client to a role, until it is called with `None`.
     fn set_admin_role(&mut self, _client: ClientId, _role: Option<&str>) {}
 
-    /// When the client's role is within its quota again, if the client has to wait for that.
+    /// When the rates that the host enforces allow the client's next message, if it has to wait for that.
     fn throttled_until(&self, _client: ClientId, _action: Action) -> Option<Mono> {
         None
     }
 
-    /// Whether the client is not writable because its role has used up its dispatch quota.
-    fn is_throttled(&self, _client: ClientId) -> bool {
-        false
-    }
+    /// Whether the client is not writable because of a dispatch rate.
+    fn is_throttled(&self, client: ClientId) -> bool;
 
-    /// Counts a delivery against the quota of the client's role. The first one of each message read `is_prepaid`; the others are
-    /// also billed, and count against the other dispatch quotas.
-    fn charge_delivery(&mut self, client: ClientId, bytes: u64, is_prepaid: bool);
+    /// Whether clients wait for a dispatch rate that all of them share. Reads do not wait for it, so the service must bound them.
+    fn is_dispatch_throttled(&self) -> bool;
+
+    /// Bills a message that is sent to a client, and charges it to the dispatch rates. Call it for every transmission, whatever
+    /// the message's source: reading a topic costs nothing.
+    fn charge_delivery(&mut self, client: ClientId, bytes: u64);
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

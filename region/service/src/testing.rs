@@ -35,7 +35,10 @@ pub struct MemoryEnv {
     pub warnings: Vec<String>,
     /// The deferred admin responses, by ticket.
     pub admin_responses: Vec<Option<AdminResponse>>,
-    pub charged_messages: u64,
+    /// The bytes of each [`crate::Clients::charge_delivery`].
+    pub deliveries: Vec<u64>,
+    /// How many more deliveries the dispatch rate allows; see [`TestHost::allow_deliveries`].
+    delivery_allowance: u64,
     pub events: VecDeque<Event>,
     namespace: NamespaceName,
     rng: Rng,
@@ -72,7 +75,8 @@ impl TestHost {
             audited: Vec::new(),
             warnings: Vec::new(),
             admin_responses: Vec::new(),
-            charged_messages: 0,
+            deliveries: Vec::new(),
+            delivery_allowance: u64::MAX,
             events: [Event::Started].into(),
             namespace: NamespaceName::parse("public/default").expect("a valid name"),
             rng: Rng::new(seed),
@@ -127,6 +131,14 @@ impl TestHost {
             self.env.events.push_back(Event::Writable(id));
         }
         std::mem::take(&mut self.client(id).output)
+    }
+
+    /// Throttles all clients after this many further deliveries.
+    pub fn allow_deliveries(&mut self, count: u64) {
+        let env = &mut self.env;
+        env.delivery_allowance = count;
+        let open = env.clients.iter().filter(|(_, client)| !client.is_closed);
+        env.events.extend(open.map(|(id, _)| Event::Writable(*id)));
     }
 
     /// Completes some of the pending work. Returns whether there may be more.

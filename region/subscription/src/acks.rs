@@ -56,6 +56,7 @@ impl Subscription {
         let reply = ack.request_id.map(|request_id| AckReply { conn, consumer_id, request_id });
         let outcome = match &ack.acked {
             AckedIds::Individual(ids) => {
+                self.waive_host_acks(key, ids, env);
                 let (entries, outcome) = self.ack_each(ids, env);
                 self.credit_entries(key, entries, env);
                 outcome
@@ -79,6 +80,19 @@ impl Subscription {
         }
         self.acks.submit(env);
         self.acks.ops.respond_finished(env);
+    }
+
+    /// A host reports its deliveries itself. The entries that it has read from a previous owner would otherwise count as owed.
+    fn waive_host_acks(&self, key: ConsumerKey, ids: &[AckedId], env: &mut Env<'_>) {
+        if !self.consumers.get(key).is_some_and(|consumer| consumer.spec.meters_deliveries()) {
+            return;
+        }
+        let cursor = self.acks.target().cursor;
+        for id in ids {
+            if env.ledger.chain().contains(id.position) {
+                env.outflow.or_default().record_dropped(cursor, id.position);
+            }
+        }
     }
 
     /// Acknowledges individual entries for a client without a consumer, and responds once that is durable.

@@ -286,9 +286,9 @@ impl DispatchCtx<'_> {
     }
 }
 
-/// Counts a delivery of `bytes` as the tenant's usage. What MQTT shards and backups read is not counted.
+/// Counts a delivery of `bytes` as the tenant's usage. What hosts and backups read is not counted.
 fn count_usage(env: &mut Env<'_>, cursor: CursorId, consumer: &ConsumerSpec, entry: &Entry, messages: u32, bytes: u64) {
-    if consumer.mqtt_shards().is_some() {
+    if consumer.meters_deliveries() {
         env.outflow.or_default().record_dropped(cursor, entry.position);
     } else if !consumer.is_backup {
         let outflow = env.outflow.or_default();

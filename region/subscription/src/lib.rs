@@ -455,6 +455,11 @@ impl Subscription {
         self.consumers.iter().next()?.spec.mqtt_shards()
     }
 
+    /// Whether its only consumer is a host that paces and reports the deliveries to its clients.
+    pub fn is_metered_by_host(&self) -> bool {
+        self.consumers.len() == 1 && self.consumers.iter().all(|one| one.spec.meters_deliveries())
+    }
+
     /// Whether any consumer is connected.
     pub fn is_active(&self) -> bool {
         !self.consumers.is_empty()

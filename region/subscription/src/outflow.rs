@@ -181,7 +181,7 @@ impl Outflow {
         }
     }
 
-    /// Counts as zero an entry that the subscription acknowledges itself, without delivery, or that an MQTT shard reads.
+    /// Counts as zero an entry that the subscription acknowledges itself, without delivery, or that a service's host reads.
     pub(crate) fn record_dropped(&mut self, cursor: CursorId, position: Position) {
         self.remember(cursor, position, Amount::default(), usize::MAX);
     }

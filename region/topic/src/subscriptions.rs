@@ -24,7 +24,7 @@ use managed::{Cursor, ManagedLedger};
 use std::collections::{BTreeMap, BTreeSet};
 use subscription::env::{Env, SubId};
 use subscription::{CALL_ENTRIES_MAX, MoveReply, Subscription};
-use tenancy::{PublishRates, Rate};
+use tenancy::{Directory, PublishRates, Rate};
 
 /// All subscriptions of a topic. Consumers and deadlines change only within [`Subscriptions::with_sub`], which updates the index.
 #[derive(Debug, Default)]
@@ -135,6 +135,8 @@ impl Subscriptions {
         let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own_limiter.as_deref_mut());
         if is_shard {
             limit.exempt_from_shared_rates();
+        } else if sub.is_metered_by_host() {
+            limit.exempt_from_rates_above_topic(has_own_resource_group(log, &env.core.directory));
         }
         let applied: &mut dyn DispatchLimit = if sub.is_backup() { &mut Unlimited } else { &mut limit };
 
@@ -284,6 +286,13 @@ impl Subscriptions {
             log.delete_cursor(Requester::Log, env.now, sub.cursor());
         }
     }
+}
+
+/// Whether the topic is in another resource group than its namespace.
+fn has_own_resource_group(log: &TopicLog, directory: &Directory) -> bool {
+    let Some(group) = &log.settings().policies.rates.resource_group else { return false };
+    let namespace = directory.namespace(log.name().namespace());
+    namespace.is_some_and(|policies| policies.resource_group_name.as_ref() != Some(group))
 }
 
 /// The subscription's own dispatch rate. Rates that are relative to the publish rate follow a new sample of it, also the topic's.

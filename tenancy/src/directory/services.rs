@@ -62,6 +62,12 @@ impl ServiceTopic {
     }
 }
 
+/// Whether the server keeps its own state in this topic: that of a service, of groups or of transactions. The records count as the
+/// tenant's stored bytes, but not as its traffic.
+pub fn is_state_log(topic: &TopicName) -> bool {
+    ServiceTopic::is_internal(topic) || topic.is_group_coordinator() || topic.records_transactions()
+}
+
 fn index_in(state_topic: &str) -> Option<u8> {
     parse_index(state_topic.strip_prefix(SHARD_TOPIC_PREFIX)?)
 }

@@ -120,14 +120,12 @@ def only_deliveries_are_billed(_cluster, regions):
     fleet = Fleet(node := regions.east, "billed")
     fleet.broadcast(100)
     until("all is acknowledged", lambda: fleet.is_acknowledged("mqtt"))
-    # The records of the state topics count too.
-    states = sum(node.http("GET", f"{fleet.topics}/{topic}/stats")["msgInCounter"] for topic in STATE_TOPICS)
 
     def usage():
         return node.http("GET", "/admin/v2/tenants/billed/usage")
 
-    until("the usage is written", lambda: usage()["msgIn"] == 100 + states and usage()["msgDelivered"] >= 400)
-    assert usage()["msgDelivered"] == 400 <= usage()["msgOut"] <= 400 + states, usage()
+    until("the usage is written", lambda: usage()["msgIn"] == 100 and usage()["msgDelivered"] >= 400)
+    assert usage()["msgDelivered"] == 400 == usage()["msgOut"], usage()
     rate = {"dispatchThrottlingRateInMsg": 10, "ratePeriodInSecond": 1}
     node.http("POST", f"{fleet.topics}/mqtt/dispatchRate", rate)
     # Four readers that shared the rate would take 12 s.

@@ -82,10 +82,9 @@ def each_delivery_is_billed_and_throttled(server):
     for _ in range(20):
         channel.basic_publish("", "q", b"")
     amqp_take(channel, "q", 20)
-    until("the deliveries are billed", lambda: tenant.usage()["msgOut"] >= 320)
-    state = sum(server.stats(f"persistent://fanout/iot/__transaction_{name}")["msgInCounter"] for name in ("mqtt", "amqp"))
+    until("the messages are billed", lambda: tenant.usage()["msgIn"] >= 50 and tenant.usage()["msgOut"] >= 320)
     usage = tenant.usage()
-    assert 50 <= usage["msgIn"] <= 50 + state and usage["msgOut"] <= 320 + state, (usage, state)
+    assert (usage["msgIn"], usage["msgOut"]) == (50, 320), usage
     metrics = [line for line in server.http("GET", "/metrics").splitlines() if 'namespace="fanout/iot"' in line]
     assert any(line.startswith("meridian_mqtt_connections{") and line.endswith(" 10") for line in metrics), metrics
 

@@ -109,6 +109,15 @@ def direct_replies_are_billed_and_throttled(server):
     until("they are billed", lambda: min(tenant.usage()[meter] for meter in ("msgIn", "msgOut")) >= 60)
 
 
+def offset_commits_are_stored_but_are_no_traffic(server):
+    tenant = Tenant(server, "commits")
+    with closing(Namespace(server, "commits/a").kafka()) as connection:
+        for number in range(20):
+            until("the offset is committed", lambda number=number: state.commit(connection, "g", str(number)) == 0)
+    until("the commits are stored", lambda: tenant.usage()["storedEntries"] >= 20)
+    assert tenant.usage()["msgIn"] == 0, tenant.usage()
+
+
 def pressure_restricts_the_largest_tenant(server):
     large, small = Tenant(server, "large", maxMemoryBytes=1 << 40), Tenant(server, "shop")
     shop = Namespace(server, "shop/a")
@@ -125,4 +134,5 @@ if __name__ == "__main__":
     node = Server(sys.argv[1], "standalone", "--memory-limit", "256M", protocols=("mqtt", "amqp", "kafka"))
     checks = [one_memory_quota_covers_all_state, deleted_sessions_free_the_storage_quota, deleted_groups_free_the_storage_quota]
     checks += [an_idle_kafka_connection_counts, direct_replies_are_billed_and_throttled, partly_received_requests_count]
+    checks += [offset_commits_are_stored_but_are_no_traffic]
     run_checks([*checks, pressure_restricts_the_largest_tenant], [node], node)

@@ -7,6 +7,7 @@ use crate::queues::limits::{
     CONSUMERS_MAX, CONSUMERS_PER_CLIENT_MAX, CONSUMERS_PER_CLIENT_MIN, PENDING_BYTES_PER_SOURCE_MAX,
     SELECTOR_BYTES_MAX, TURN_WORK, UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
 };
+use crate::queues::replies::{DirectReplies, DirectReply};
 use crate::queues::window::{Cursor, Entry};
 use base::timers::Timers;
 use base::{FixedMap, Mono};
@@ -28,7 +29,7 @@ pub(crate) struct Client {
     consumers: usize,
     unsettled: usize,
     parked: Parked,
-    /// Of its messages that are not yet durable.
+    /// Of its messages that are not yet durable, and its direct replies that are not yet delivered.
     pending_bytes: usize,
     /// The last turn in which it had input, and the work of that input.
     turn: u64,
@@ -126,8 +127,7 @@ pub(crate) struct Channels {
     pub by_id: FixedMap<ChannelId, Channel>,
     pub consumers: FixedMap<ConsumerHandle, Consumer>,
     pub reply_addresses: BTreeMap<String, ConsumerHandle>,
-    /// Without tags yet.
-    pub direct_replies: VecDeque<(ConsumerHandle, Delivery)>,
+    pub direct_replies: DirectReplies,
     /// Consumers to enter into their rotations.
     pub unblocked: VecDeque<ConsumerHandle>,
     /// The deliveries of closed channels, to requeue.
@@ -168,6 +168,7 @@ impl Channels {
     pub(crate) fn close(&mut self, id: ChannelId) {
         let (Some(channel), Some(client)) = (self.by_id.remove(&id), self.clients.get_mut(&id.client)) else { return };
         client.channels.remove(&id);
+        self.direct_replies.unblock(id.client);
         self.timeouts.set(id, None);
         if !channel.unsettled.is_empty() {
             client.unsettled -= channel.unsettled.len();
@@ -216,6 +217,7 @@ impl Channels {
     }
 
     pub(crate) fn unblock_client(&mut self, id: ClientId) {
+        self.direct_replies.unblock(id);
         if let Some(client) = self.clients.get_mut(&id) {
             unpark(&mut client.parked, &mut self.unblocked);
         }
@@ -424,13 +426,36 @@ impl Channels {
         client.input != Input::Flowing
     }
 
-    /// A direct reply, or a client whose input may continue.
-    pub(crate) fn pop_notice(&mut self) -> Option<Notice> {
-        while let Some((consumer, delivery)) = self.direct_replies.pop_front() {
+    /// The reply counts as a pending message of its sender, so a throttled requester slows the sender.
+    pub(crate) fn push_direct_reply(&mut self, reply: DirectReply) {
+        let Some(requester) = self.consumers.get(&reply.consumer).map(|own| own.channel.client) else { return };
+        self.charge(reply.sender, 0, reply.memory_bytes());
+        self.direct_replies.push(requester, reply);
+    }
+
+    /// Drops the replies whose consumer is gone or has no credit.
+    fn pop_direct_reply(&mut self, env: &mut dyn Env) -> Option<Notice> {
+        loop {
+            // A full socket holds back no reply, because a requester that has stalled would block the sender for good.
+            let is_throttled = |client| !env.is_writable(client) && env.is_throttled(client);
+            let must_wait = |reply: &DirectReply| {
+                self.consumers.get(&reply.consumer).is_some_and(|own| is_throttled(own.channel.client))
+            };
+            let reply = self.direct_replies.pop(must_wait)?;
+            self.release(reply.sender, reply.memory_bytes());
+            let DirectReply { consumer, delivery, .. } = reply;
             if let Some(channel) = self.consumers.get(&consumer).filter(|own| own.room() > 0).map(|own| own.channel) {
                 let tag = self.deliver(channel, Some(consumer), None)?;
+                env.charge_delivery(channel.client, delivery.message.billed_bytes());
                 return Some(Notice::Deliver { channel, consumer, delivery: Delivery { tag, ..delivery } });
             }
+        }
+    }
+
+    /// A direct reply, or a client whose input may continue.
+    pub(crate) fn pop_notice(&mut self, env: &mut dyn Env) -> Option<Notice> {
+        if let Some(reply) = self.pop_direct_reply(env) {
+            return Some(reply);
         }
         while let Some(id) = self.awaiting_turn.pop_front_if(|_| self.input_work < TURN_WORK) {
             if let Some(client) = self.clients.get_mut(&id) {
@@ -442,6 +467,6 @@ impl Channels {
     }
 
     pub(crate) fn has_work(&self) -> bool {
-        self.direct_replies.len() + self.unblocked.len() + self.abandoned.len() + self.awaiting_turn.len() > 0
+        self.direct_replies.has_work() || self.unblocked.len() + self.abandoned.len() + self.awaiting_turn.len() > 0
     }
 }

@@ -185,7 +185,7 @@ pub(crate) fn deliver(
     parts.counters.redelivered += u64::from(is_redelivered);
     queue.traffic.deliver(is_redelivered, env.now().wall_ms);
     parts.traffic.deliver(is_redelivered, env.now().wall_ms);
-    env.charge_delivery(to.channel.client, entry.body_bytes, !to.is_browser && entry.requeued_as == 0);
+    env.charge_delivery(to.channel.client, message.billed_bytes());
     if delivery_count > 0 && queue.settings.kind == QueueKind::Quorum {
         set_field(&mut Arc::make_mut(&mut message).headers, "x-delivery-count", Value::I64(delivery_count.into()));
     }

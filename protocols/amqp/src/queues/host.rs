@@ -104,7 +104,7 @@ impl VirtualHost {
                     Waiter::Cleanup(id) => parts.cleanup.on_recorded(id, env),
                     Waiter::Write(job) => publish::finish_write(parts, job, Ok(()), env),
                 }
-            } else if let Some(notice) = parts.channels.pop_notice() {
+            } else if let Some(notice) = parts.channels.pop_notice(env) {
                 return Some(notice);
             } else if !parts.schedule.spend(1 + parts.expressions.take_work()) {
                 break;

@@ -85,4 +85,9 @@ impl Message {
         let fields = texts.chain(ids).chain(extensions).sum::<usize>();
         size_of::<Self>() + self.exchange.len() + self.body.len() + table_size(&self.headers) + fields
     }
+
+    /// The size of its body, headers and properties, which quotas and usage count.
+    pub(crate) fn billed_bytes(&self) -> u64 {
+        (self.size() - size_of::<Self>()) as u64
+    }
 }

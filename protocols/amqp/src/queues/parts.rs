@@ -55,6 +55,7 @@ impl Parts {
         let queues = (queues.by_name.len() + cleanup.count()) * QUEUE_BYTES;
         let objects = (exchanges.by_name.len() + channels.consumers.len()) * OBJECT_BYTES
             + exchanges.bytes
+            + channels.direct_replies.bytes
             + self.policies.bytes
             + self.expressions.bytes
             + self.streams.bytes;

@@ -9,6 +9,7 @@ use crate::queues::limits::{PENDING_BYTES_MAX, PUBLISH_WAIT, TURN_WORK};
 use crate::queues::message::Message;
 use crate::queues::outbox::{JobId, Outgoing, Purpose, Retry};
 use crate::queues::parts::Parts;
+use crate::queues::replies::DirectReply;
 use crate::queues::routing::{self, BCC, CC, Route};
 use crate::queues::value::Value;
 use crate::queues::{dead_letter, mapping, names, purge};
@@ -129,7 +130,7 @@ pub(crate) fn publish(
         return Ok(Published::Routed);
     }
     if let Some(requester) = requester {
-        env.charge_unlogged(client, message.size() as u64);
+        env.charge_unlogged(client, message.billed_bytes());
         let message = Arc::new(mapping::decode(encode_routed(&mut message.clone())));
         let publish_time_ms = env.now().wall_ms;
         let delivery = Delivery {
@@ -141,7 +142,7 @@ pub(crate) fn publish(
             delivery_count: 0,
             publish_time_ms,
         };
-        parts.channels.direct_replies.push_back((requester, delivery));
+        parts.channels.push_direct_reply(DirectReply { sender: client, consumer: requester, delivery });
     } else if targets.count() == 0 {
         parts.counters.unroutable += 1;
         message.headers.retain(|(name, _)| name != BCC);
@@ -230,7 +231,8 @@ fn prepare(
     if !matches!(target, Target::Queue(_)) {
         check_target(parts, channel.client, target, env)?;
     }
-    check_limit(parts.outbox.bytes, PENDING_BYTES_MAX, "bytes of unconfirmed messages per virtual host")?;
+    let pending_bytes = parts.outbox.bytes + parts.channels.direct_replies.bytes;
+    check_limit(pending_bytes, PENDING_BYTES_MAX, "bytes of unconfirmed messages per virtual host")?;
     message.exchange.clear();
     dead_letter::mark_published(message);
     if let Target::Exchange(exchange) = target {

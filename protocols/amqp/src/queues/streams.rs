@@ -115,7 +115,7 @@ pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option
     let is_settled = own.is_presettled();
     queue.traffic.deliver(false, env.now().wall_ms);
     parts.traffic.deliver(false, env.now().wall_ms);
-    env.charge_delivery(channel.client, entry.body_bytes, true);
+    env.charge_delivery(channel.client, message.billed_bytes());
     queue.unsettled += u64::from(!is_settled);
     let kept = Unsettled { queue: id, consumer: Some(consumer), entry, deadline: queue.ack_deadline(env) };
     let tag = parts.channels.deliver(channel, Some(consumer), (!is_settled).then_some(kept))?;

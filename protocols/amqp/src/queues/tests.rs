@@ -13,6 +13,7 @@ mod named_permissions;
 mod permissions;
 mod policies;
 mod purges;
+mod rates;
 mod read_ahead;
 mod regions;
 mod restarts;

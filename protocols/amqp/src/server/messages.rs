@@ -77,7 +77,9 @@ impl Messages {
             let tenant = env.namespace().tenant();
             return Err((
                 429,
-                format!("role '{role}' has reached its {quota} quota in tenant {tenant}; retry, or raise the quota"),
+                format!(
+                    "role '{role}' has reached its {quota} quota, or one that it shares in tenant {tenant}; retry, or raise the quota"
+                ),
             ));
         }
         Ok(open_admin_channel(client, request, host))

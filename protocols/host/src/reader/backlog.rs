@@ -63,7 +63,6 @@ impl Backlog {
     ) -> bool {
         // Acknowledgements end a block by the limit of unacknowledged messages.
         self.is_blocked &= !has_acks;
-        self.is_throttled |= cx.now.mono < cx.throttled_until;
         if !handle.is_open() {
             self.progress_at = cx.now.mono;
         }

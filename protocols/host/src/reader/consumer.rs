@@ -11,7 +11,7 @@ use super::reloads::Reloads;
 use super::unpack::{self, Chunks};
 use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, Reply};
 use crate::handle::{Handle, Role};
-use api::client::{Durability, MQTT_SHARDS, SubType};
+use api::client::{Durability, METERS_DELIVERIES, MQTT_SHARDS, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
@@ -144,6 +144,7 @@ impl Consumer {
                     .into_iter()
                     .chain(shard.map(|shard| (MQTT_SHARDS.to_owned(), shard.count.to_string())))
                     .chain(heads.map(|key| (key.to_owned(), "true".to_owned())))
+                    .chain([(METERS_DELIVERIES.to_owned(), "true".to_owned())])
                     .collect(),
                 start: if spec.start.is_latest(topic_id) { StartAt::Latest } else { StartAt::Earliest },
                 // Without a primary, each region's service needs every message of a log.

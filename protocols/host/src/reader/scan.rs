@@ -4,7 +4,7 @@ use super::flow::Flow;
 use super::unpack::{self, Chunks};
 use crate::context::{Context, Ids, Reply, error_of, unavailable};
 use crate::handle::{Handle, Role};
-use api::client::{Durability, SubType};
+use api::client::{Durability, METERS_DELIVERIES, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest, RESUMES_AT};
 use api::position::StartAt;
@@ -77,7 +77,6 @@ impl Scan {
             cx.request(session, ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
         }
         if self.is_reading
-            && cx.is_due(cx.throttled_until)
             && let Some(messages) = self.flow.refill(u64::MAX)
         {
             cx.request(session, ClientRequest::Flow { consumer_id, messages });
@@ -102,7 +101,7 @@ impl Scan {
                 consumer_name: cx.producer_name.clone(),
                 metadata: resumes_at
                     .into_iter()
-                    .chain([(with_head::CONSUMER_KEY.to_owned(), "true".to_owned())])
+                    .chain([with_head::CONSUMER_KEY, METERS_DELIVERIES].map(|key| (key.to_owned(), "true".to_owned())))
                     .collect(),
                 start,
                 ..SubscribeRequest::default()

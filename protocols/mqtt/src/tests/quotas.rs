@@ -1,9 +1,11 @@
-//! A tenant at its storage quota or its memory limit.
+//! A tenant at its storage quota, its memory limit or its dispatch rate.
 
 use super::fixture::{Broker, bytes, clean, message, persistent, retained, subscription};
+use crate::limits::THROTTLED_QUEUE_BYTES_MAX;
 use service::{AccountQuotas, MemoryKind};
 
 const QUOTA_EXCEEDED: u8 = 0x97;
+const MESSAGE_BYTES: usize = 1 << 20;
 
 #[test]
 fn at_the_storage_quota_only_existing_state_is_used() {
@@ -44,4 +46,35 @@ fn without_memory_messages_wait_in_the_log_and_none_is_lost() {
     let away = broker.connect(persistent("away"));
     assert_eq!(broker.messages(away).len(), 20);
     assert_eq!(broker.request(publisher, message("t", "accepted", 1)), 0);
+}
+
+#[test]
+fn retained_messages_obey_the_dispatch_rate_and_each_delivery_is_charged() {
+    let mut broker = Broker::new();
+    for name in ["t/1", "t/2", "t/3"] {
+        broker.publish(retained(name, "on"));
+    }
+    broker.host.allow_deliveries(2);
+    let client = broker.subscriber(clean("device"), "t/#");
+    assert_eq!(broker.messages(client).len(), 2);
+    assert!(broker.explains("device", "dispatch quota"));
+
+    broker.host.allow_deliveries(10);
+    broker.publish(message("t/4", "live", 1));
+    assert_eq!(broker.messages(client).len(), 2);
+    assert_eq!(broker.host.env.deliveries, [5, 5, 5, 7]);
+}
+
+#[test]
+fn messages_for_a_throttled_client_wait_in_the_log() {
+    let mut broker = Broker::new();
+    let client = broker.subscriber(clean("device"), "t");
+    broker.host.allow_deliveries(0);
+    let count = 2 * THROTTLED_QUEUE_BYTES_MAX / MESSAGE_BYTES;
+    (0..count).for_each(|_| broker.produce("t", vec![0; MESSAGE_BYTES], &[]));
+    broker.elapse(1);
+    assert_eq!(broker.get("")["queuedMessages"], THROTTLED_QUEUE_BYTES_MAX / MESSAGE_BYTES);
+
+    broker.host.allow_deliveries(u64::MAX);
+    assert_eq!(broker.messages(client).len(), count);
 }

@@ -166,6 +166,12 @@ impl Pools {
         pooled.chain(of_node).max().filter(|(until, _)| *until > now)
     }
 
+    /// The dispatch rate of the topic's resource group.
+    pub(super) fn group_dispatch(&mut self, slot: OwnerId) -> Option<&mut SharedRate> {
+        let name = self.pools_of.get(&slot)?.iter().find(|name| matches!(name, PoolName::Group(_)))?;
+        Some(&mut self.pools.get_mut(name)?.dispatch)
+    }
+
     pub(super) fn limits_dispatch(&self, slot: OwnerId) -> bool {
         self.node_dispatch.is_some() || self.pools_of.contains_key(&slot)
     }

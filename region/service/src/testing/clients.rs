@@ -39,7 +39,8 @@ impl Clients for MemoryEnv {
     }
 
     fn is_writable(&self, client: ClientId) -> bool {
-        self.clients.get(&client).is_some_and(|client| !client.is_closed && !client.is_full())
+        let has_room = self.clients.get(&client).is_some_and(|client| !client.is_closed && !client.is_full());
+        has_room && !self.is_throttled(client)
     }
 
     fn set_paused(&mut self, client: ClientId, is_paused: bool) {
@@ -70,11 +71,18 @@ impl Clients for MemoryEnv {
         self.denied.push(object.to_owned());
     }
 
-    fn charge_unlogged(&mut self, _: ClientId, _: u64) {
-        self.charged_messages += 1;
+    fn charge_unlogged(&mut self, _: ClientId, _: u64) {}
+
+    fn is_throttled(&self, _: ClientId) -> bool {
+        self.is_dispatch_throttled()
     }
 
-    fn charge_delivery(&mut self, _: ClientId, _: u64, is_prepaid: bool) {
-        self.charged_messages += u64::from(!is_prepaid);
+    fn is_dispatch_throttled(&self) -> bool {
+        self.delivery_allowance == 0
+    }
+
+    fn charge_delivery(&mut self, _: ClientId, bytes: u64) {
+        self.deliveries.push(bytes);
+        self.delivery_allowance = self.delivery_allowance.saturating_sub(1);
     }
 }

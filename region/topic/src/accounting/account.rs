@@ -59,8 +59,6 @@ pub struct Account {
     write: WriteState,
     /// The next update must be written without delay.
     is_urgent: bool,
-    /// Its entries are no traffic of the tenant.
-    is_unbilled: bool,
     /// Set in a log that is copied. The entries of other regions' ledgers are replicated ones, though their heads have no origin.
     own_region: Option<base::RegionId>,
     /// A sweep loaded the topic, and it has had no request since.
@@ -99,7 +97,7 @@ impl Account {
     /// Like [`Self::count_stored`], in a standby. It may get the entries that it has once published a second time.
     pub(crate) fn count_copied(&mut self, position: Position, head: &StoredHead, bytes: u64) {
         self.pending.position = position;
-        if !self.is_unbilled {
+        if !self.pending.is_state_log {
             self.pending.replicated += Amount(head.messages.into(), bytes);
         }
     }
@@ -110,7 +108,7 @@ impl Account {
     }
 
     fn count_in(&mut self, position: Position, head: &StoredHead, bytes: u64) {
-        if self.is_unbilled {
+        if self.pending.is_state_log {
             return;
         }
         let is_replicated = head.origin.is_some() || self.own_region.is_some_and(|own| position.ledger.region() != own);
@@ -133,7 +131,7 @@ impl Account {
     /// Called when the log is open, before any add or acknowledgement.
     pub(crate) fn open_account(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         log.restore_outflow();
-        self.is_unbilled = tenancy::ServiceTopic::is_peers(log.name());
+        self.pending.is_state_log = tenancy::is_state_log(log.name());
         self.own_region = log.copy_role().map(|_| env.core.options.region);
         let last = log.chain().last_confirmed();
         self.pending.position = last;

@@ -39,6 +39,8 @@ pub struct PendingUsage {
     pub position: Position,
     pub published: Amount,
     pub replicated: Amount,
+    /// See [`tenancy::is_state_log`].
+    pub is_state_log: bool,
 }
 
 /// The durable state of a log, as accounting needs it.
@@ -116,7 +118,14 @@ impl Default for PendingUsage {
     fn default() -> Self {
         let zero = Amount::default();
         let position = Position::EARLIEST;
-        Self { mark: UsageMark::default(), version: None, position, published: zero, replicated: zero }
+        Self {
+            mark: UsageMark::default(),
+            version: None,
+            position,
+            published: zero,
+            replicated: zero,
+            is_state_log: false,
+        }
     }
 }
 
@@ -145,7 +154,9 @@ impl PendingUsage {
         usage[Meter::In] = self.published;
         usage[Meter::ReplicatedIn] = self.replicated;
         usage[Meter::Out] = passed.out - before.out;
-        usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
+        if !self.is_state_log {
+            usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
+        }
         usage[Meter::Stored] = mark.stored - old.stored;
         usage[Meter::Offloaded] = mark.offloaded - old.offloaded;
         Some(MarkUpdate { mark, usage, mark_version: self.version, log_version: summary.log_version })

@@ -84,7 +84,9 @@ impl TopicLog {
     }
 
     pub(crate) fn count_egress(&mut self, sent: Amount) {
-        self.outflow.or_default().count_egress(sent);
+        if !tenancy::is_state_log(self.name()) {
+            self.outflow.or_default().count_egress(sent);
+        }
     }
 
     pub(crate) fn count_lookup(&mut self, bytes: usize) {

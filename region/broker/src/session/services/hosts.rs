@@ -20,6 +20,7 @@ use api::usage::{Amount, Meter, Usage};
 use auth::{AuthSession, InternalIdentity, RefreshSupport, UserName};
 use base::{Mono, NamespaceName, OwnerId, TopicName, earliest};
 use context::BrokerContext;
+use context::limits::shared_dispatch_rate;
 use context::outbox::Protocol;
 use context::primary::Routing;
 use service::{AdminRequest, Kind, Metadata, Refusal, Shard, StopReason};
@@ -27,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::accounts::Growth;
-use tenancy::{DirectoryChange, RoleQuotas, ServiceTopic};
+use tenancy::{DirectoryChange, Rate, RoleQuotas, ServiceTopic};
 use topic::call::reply;
 
 /// The sessions of hosts lie between those of the listeners and those of the relay.
@@ -54,6 +55,7 @@ struct Host {
     regions: NamespaceRegions,
     metadata: Metadata,
     role_quotas: Option<Arc<RoleQuotas>>,
+    dispatch_rate: Rate,
     since: Mono,
     /// The delay of the next start, if this run fails early.
     backoff: Duration,
@@ -64,12 +66,35 @@ struct Host {
 }
 
 impl Host {
-    fn update_role_quotas(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+    /// Tells the host of changes to the rates that it paces its clients to.
+    fn update_rates(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let rate = shared_dispatch_rate(&self.service.namespace, &env.router.core.directory);
+        let is_still_unlimited = rate.is_none() && self.dispatch_rate.is_none();
+        if rate != self.dispatch_rate && !is_still_unlimited {
+            self.dispatch_rate = rate;
+            emit(conn, HostEvent::DispatchRate(rate), env);
+        }
         let quotas = env.router.limits.roles.quotas(self.topic.tenant());
         if quotas != self.role_quotas.as_ref() {
             self.role_quotas = quotas.cloned();
             emit(conn, HostEvent::RoleQuotas(self.role_quotas.clone().unwrap_or_default()), env);
         }
+    }
+
+    /// Bills what the host has sent to its clients, and charges it to the dispatch rates that they share.
+    fn charge_deliveries(&self, conn: ConnId, amount: Amount, was_throttled: bool, env: &mut SessionEnv<'_>) {
+        let mut usage = Usage::default();
+        for meter in [Meter::Out, Meter::Egress, Meter::Delivered] {
+            usage[meter] = amount;
+        }
+        env.router.topics.accountant.add(env.now.mono, &self.service.namespace, usage);
+
+        let Some(slot) = env.router.topics.slot_of(&self.topic) else { return };
+        let Some(until) = env.router.limits.charge_deliveries(env.now.mono, slot, amount) else { return };
+        if was_throttled {
+            env.router.limits.record_dispatch_throttled(env.now, slot, &self.topic, None);
+        }
+        emit(conn, HostEvent::Throttled(until.since(env.now.mono)), env);
     }
 
     /// A host learns of an unload only when its state topic has closed. It would drop the clients that came meanwhile.
@@ -158,6 +183,7 @@ impl Hosts {
             regions,
             metadata,
             role_quotas: None,
+            dispatch_rate: Rate::NONE,
             since,
             backoff,
             is_stopping: false,
@@ -165,7 +191,7 @@ impl Hosts {
             clients,
             admin_requests,
         };
-        host.update_role_quotas(conn, env);
+        host.update_rates(conn, env);
         self.by_conn.insert(conn, host);
         self.due.get_or_insert(since + CHECK_INTERVAL);
         conn
@@ -242,15 +268,8 @@ impl Hosts {
                     emit(conn, HostEvent::RoleThrottled(role, direction, until.since(env.now.mono)), env);
                 }
             }
-            HostRequest::ChargeDeliveries { messages, bytes } => {
-                let mut usage = Usage::default();
-                [usage[Meter::Out], usage[Meter::Egress], usage[Meter::Delivered]] = [Amount(messages, bytes); 3];
-                env.router.topics.accountant.add(env.now.mono, &host.service.namespace, usage);
-                let Some(slot) = env.router.topics.slot_of(&host.topic) else { return };
-                let messages = u32::try_from(messages).unwrap_or(u32::MAX);
-                if let Some(until) = env.router.limits.charge_deliveries(env.now, slot, &host.topic, messages, bytes) {
-                    emit(conn, HostEvent::Throttled(until.since(env.now.mono)), env);
-                }
+            HostRequest::ChargeDeliveries { amount, was_throttled } => {
+                host.charge_deliveries(conn, amount, was_throttled, env);
             }
         }
     }
@@ -361,7 +380,7 @@ impl Hosts {
         self.due = (!self.is_empty()).then_some(now + CHECK_INTERVAL);
         self.checked_at = now;
         for (conn, host) in self.by_conn.iter_mut().filter(|(_, host)| !host.is_stopping) {
-            host.update_role_quotas(*conn, env);
+            host.update_rates(*conn, env);
             let Host { service, topic, .. } = host;
             let regions = regions_of(&service.namespace, env.router.core);
             let checked = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env));

@@ -10,6 +10,7 @@ mod consume;
 mod counts;
 mod cpu;
 mod handshake;
+mod host_reads;
 mod issuer_keys;
 mod listing;
 mod lookup;

@@ -12,7 +12,7 @@ use api::request::{ClientRequest, Credentials};
 use base::TopicName;
 use service::{Kind, Refusal};
 use std::time::Duration;
-use tenancy::TenantInfo;
+use tenancy::{DispatchRate, Rate, TenantInfo};
 use wire::pulsar::CommandSubscribe;
 use wire::pulsar::command_subscribe::SubType;
 
@@ -196,6 +196,24 @@ fn a_client_waits_for_the_next_host_once_the_state_topic_is_unloaded() {
     assert_eq!(attach(&mut fixture, 2, "alice", "acme/orders"), Ok(FIRST_HOST));
     fixture.command(AdminCommand::UnloadNamespace { namespace: TopicName::parse(STATE).unwrap().namespace().clone() });
     assert_eq!(attach(&mut fixture, 3, "alice", "acme/orders"), Err(Refusal::Unavailable));
+}
+
+#[test]
+fn a_host_learns_the_strictest_shared_dispatch_rate_and_its_removal() {
+    let rate = |messages| Some(DispatchRate { dispatch_throttling_rate_in_msg: messages, ..DispatchRate::default() });
+    let told = |fixture: &mut TestBroker| {
+        fixture.advance(2 * SECOND);
+        fixture.events.remove(&FIRST_HOST).unwrap_or_default()
+    };
+    let event = |rate| ClientEvent::Host(Box::new(HostEvent::DispatchRate(rate)));
+    let mut fixture = with_client();
+    fixture.set_tenant(&TenantInfo { dispatch_rate: rate(20), ..TenantInfo::default() });
+    fixture.set_policies(|policies| policies.namespace_dispatch_rate = rate(30));
+    assert!(told(&mut fixture).contains(&event(Rate::messages_per_s(20))));
+    fixture.set_tenant(&TenantInfo::default());
+    assert!(told(&mut fixture).contains(&event(Rate::messages_per_s(30))));
+    fixture.set_policies(|_| ());
+    assert!(told(&mut fixture).contains(&event(Rate::NONE)));
 }
 
 #[test]
