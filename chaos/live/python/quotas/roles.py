@@ -67,7 +67,12 @@ def dispatch_quota_counts_decompressed_bytes(server, keys):
         until("the deliveries are billed", lambda tenant=tenant: tenant.usage()["bytesDelivered"] >= 10 * size)
         assert any(limit == "dispatchRate" for limit, _ in tenant.throttles())
         usage = tenant.usage()
-        assert usage["bytesEgress"] < size and usage["bytesDelivered"] < 11 * size, usage
+        assert usage["bytesIn"] < size and usage["bytesDelivered"] < 11 * size, usage
+        # An AMQP client's messages are counted at its connection, where they are decompressed.
+        if usage["tenant"] == "amqp":
+            assert usage["bytesEgress"] == usage["bytesDelivered"], usage
+        else:
+            assert usage["bytesEgress"] < size, usage
 
 
 if __name__ == "__main__":
