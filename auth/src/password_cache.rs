@@ -74,7 +74,7 @@ impl PasswordCache {
         let new = digest.with_name(user);
         if self.rejected.len() >= CACHED_MAX {
             // The neighbour of a digest is a pseudo-random one.
-            let victim = self.rejected.range(new..).next().or(self.rejected.first()).copied();
+            let victim = self.rejected.range(new..).next().or_else(|| self.rejected.first()).copied();
             self.rejected.remove(&victim.unwrap_or_default());
         }
         self.rejected.insert(new);
