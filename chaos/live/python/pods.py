@@ -39,7 +39,11 @@ def one(objects, kind, name=None):
     return found
 
 
-def files_of(volume, objects):
+def files_of(volume, objects, fields):
+    if "projected" in volume:
+        # There is no API server, so the pod gets only its own fields, and takes every stop for a restart.
+        items = [item for source in volume["projected"]["sources"] for item in source.get("downwardAPI", {}).get("items", [])]
+        return {item["path"]: fields[item["fieldRef"]["fieldPath"]].encode() for item in items}
     if "configMap" in volume:
         return {name: text.encode() for name, text in one(objects, "ConfigMap", volume["configMap"]["name"])["data"].items()}
     data = one(objects, "Secret", volume["secret"]["secretName"])["data"]
@@ -62,10 +66,11 @@ class Pod(Node):
         self.folder = self.logs = folder / self.name
         self.mounts = {mount["name"]: mount["mountPath"] for mount in self.container["volumeMounts"]}
         self.token, self.process, self.unwell = None, None, False
+        fields = {"metadata.name": self.name, "metadata.namespace": stateful["metadata"]["namespace"]}
         for volume in self.spec["volumes"]:
             place = Path(self.moved(self.mounts[volume["name"]]))
             place.mkdir(parents=True, exist_ok=True)
-            for name, content in files_of(volume, objects).items():
+            for name, content in files_of(volume, objects, fields).items():
                 (place / name).write_bytes(self.moved(content.decode()).encode() if "configMap" in volume else content)
                 (place / name).chmod(0o640)
 
@@ -83,6 +88,11 @@ class Pod(Node):
         environment = {**os.environ, "MERIDIAN_SERVER__BIND": self.address}
         command = [*self.command_prefix, BINARY, *words]
         self.process = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=self.log)
+
+    def stop(self):
+        """The node first tries for 10 s to ask the API server whether the region is scaled down."""
+        self.process.terminate()
+        assert self.process.wait(timeout=20) == 0, self.logged()
 
     def check_probes(self):
         """As the kubelet asks: without credentials."""
