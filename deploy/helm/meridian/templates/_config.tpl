@@ -24,7 +24,7 @@
 {{- $_ := set $node "founders" (include "meridian.peers" . | fromYamlArray) }}
 {{- end }}
 {{- $all := dict "server" $server "node" $node }}
-{{- /* Keeps a scrape within about 2 MB. meridian.config.metrics.max_series overrides it. */}}
+{{- /* Keeps scrapes small. meridian.config.metrics.max_series overrides it. */}}
 {{- $_ := set $all "metrics" (dict "max_series" 10000) }}
 {{- /* Defaults are left out, because older images refuse these settings. */}}
 {{- if gt (int (include "meridian.shards" .)) 1 }}
