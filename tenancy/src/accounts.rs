@@ -30,7 +30,7 @@ const PERIOD_GAP: Duration = Duration::from_secs(5);
 pub enum MemoryKind {
     /// Connections, producers, consumers and the members of groups.
     Clients,
-    /// Loaded topics and their subscriptions.
+    /// Loaded topics and their subscriptions, and the summaries of evicted ones.
     Topics,
     Mqtt,
     Amqp,
@@ -169,6 +169,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn cache_limit(memory_limit: u64) -> u64 {
+    memory_limit / 4 * 3
+}
+
 fn if_set(value: &AtomicU64) -> Option<u64> {
     Some(value.load(Relaxed)).filter(|value| *value > 0)
 }
@@ -217,6 +221,14 @@ impl Account {
             let size = pool.size.filter(|_| !pool.is_unshared.load(Relaxed))?;
             Some((size.saturating_sub(others) / 3 * 2).max(pool.guaranteed()))
         })
+    }
+
+    /// How much of what can be read again the tenant must free before [`Growth::Cache`] is allowed.
+    pub fn cache_excess(&self) -> u64 {
+        if self.is_restricted() {
+            return self.used();
+        }
+        self.memory_limit().map_or(0, |max| self.used().saturating_sub(cache_limit(max)))
     }
 
     /// False after its tenant is deleted, although open connections may still be charged to it.
@@ -304,7 +316,7 @@ impl Account {
                 }
                 (StateLimit::Storage, _) => false,
                 (_, Growth::Traffic) => used.saturating_sub(reserve) >= max,
-                (StateLimit::Memory, Growth::Cache) => used >= max / 4 * 3,
+                (StateLimit::Memory, Growth::Cache) => used >= cache_limit(max),
                 (StateLimit::Memory, Growth::Durable | Growth::Memory) => used >= max,
                 // I2
                 (StateLimit::Memory, Growth::Client) => used.saturating_sub(2 * reserve) >= max && clients >= reserve,

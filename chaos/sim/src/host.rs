@@ -383,6 +383,7 @@ impl Host {
             server_version: "sim".to_owned(),
             topic_cache_bytes: options.offload.map_or(64 << 10, |offload| offload.cache_bytes),
             cache_bytes_max: 128 << 10,
+            idle_topic_bytes_max: if options.evicts { 0 } else { u64::MAX },
             connections_max: 1000,
             load_wait_max: options.object_class().map(|_| context::limits::journal::STORE_WAIT_MAX),
             data_format: options.data_format().unwrap_or(entry::DATA_FORMAT_DEFAULT),

@@ -26,6 +26,7 @@ pub enum Kind {
     Mixed,
     System,
     Memory,
+    Eviction,
     RoleQuota,
     Caching,
     PowerLoss,
@@ -44,7 +45,7 @@ impl Kind {
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.extend([Self::Mixed, Self::System, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
-        all.extend([Self::Object, Self::ObjectProtocols, Self::LostData, Self::LostEntries]);
+        all.extend([Self::Object, Self::ObjectProtocols, Self::LostData, Self::LostEntries, Self::Eviction]);
         all
     }
 
@@ -72,6 +73,7 @@ impl Kind {
             Self::Mixed => "mixed",
             Self::System => "system",
             Self::Memory => "memory",
+            Self::Eviction => "eviction",
             Self::RoleQuota => "role-quota",
             Self::Caching => "caching",
             Self::PowerLoss => "power-loss",
@@ -117,6 +119,7 @@ impl Kind {
             Self::Mixed => Options::of_mixed_seed(seed, pins),
             Self::System => Options::of_system_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
+            Self::Eviction => Options::of_eviction_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),
             Self::Caching => Options::of_caching_seed(seed),
             Self::PowerLoss => Options::of_power_loss_seed(seed),

@@ -109,6 +109,8 @@ pub struct Options {
     pub composition: Option<Composition>,
     /// Records that an index of keys or delayed messages keeps in memory; `None`: as in production.
     pub index_records: Option<usize>,
+    /// Nodes have no memory for idle topics, and all clients are cut off for periods (`world::eviction`).
+    pub evicts: bool,
     /// Tiered storage is configured.
     pub offload: Option<Offload>,
     pub scale: Option<Scale>,
@@ -203,6 +205,7 @@ impl Options {
             workloads: Vec::new(),
             composition: None,
             index_records: None,
+            evicts: false,
             offload: None,
             scale: None,
             clocks: Clocks::of_seed(seed, 2),

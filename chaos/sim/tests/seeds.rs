@@ -284,6 +284,11 @@ fn nodes_are_replaced_scaled_and_recovered_without_a_loss() {
 }
 
 #[test]
+fn idle_topics_are_evicted_and_loaded_again() {
+    assert_reaches(Kind::Eviction, &[Path::TopicEvicted, Path::TopicReloaded]);
+}
+
+#[test]
 fn a_tenant_at_its_memory_quota_is_refused_and_loses_nothing() {
     let refusals = [Path::MqttRefused, Path::AmqpRefused, Path::KafkaRefused];
     assert_reaches(Kind::Memory, &[&refusals[..], &[Path::CrashAwaitingMemory, Path::FailoverAwaitingMemory]].concat());

@@ -21,8 +21,8 @@ pub use broker::{BrokerStats, CacheStats, PrimaryStats};
 pub use disks::{DiskState, DiskStats};
 pub use internal::{CursorInternals, InternalStats, LedgerInternals};
 pub use metrics::{
-    CachingMetrics, CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, OffloadMetrics,
-    OffloaderStats, SubscriptionMetrics, TopicMetrics,
+    CachingMetrics, CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, MetricsSource,
+    OffloadMetrics, OffloaderStats, SubscriptionMetrics, TopicMetrics,
 };
 pub use rate::{RATE_WINDOW, RateMeter, iso_time};
 pub use window::{LATENCY_BOUNDS_US, SIZE_BOUNDS, WindowCounts};

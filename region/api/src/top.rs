@@ -50,7 +50,7 @@ impl Activity {
     pub fn of(topic: &TopicMetrics) -> Self {
         Self {
             topic: topic.name.to_string(),
-            topics: 1,
+            topics: topic.topic_count(),
             msg_rate_in: topic.traffic.msg_rate_in,
             msg_rate_out: topic.traffic.msg_rate_out,
             msg_throughput_in: topic.traffic.msg_throughput_in,

@@ -187,6 +187,7 @@ impl Broker {
     #[inline]
     fn begin_step(&mut self, now: Now) {
         self.limits.set_now(now.mono);
+        self.maintenance.evicted.set_clock(now);
         self.out.work.begin_step();
         // A lease can expire before its timer fires, and no request may be served under it from then on.
         self.check_leases(now);
@@ -416,7 +417,9 @@ impl Broker {
                 self.bundles.confirmations.handle_meta(now.mono, id, &response, &mut self.out)
             }
             Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
-                self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
+                let RouterUsers { router, sweeper, maintenance, .. } = &mut self.split(now);
+                sweeper.handle_page(id.seq, response, router);
+                maintenance.loader.handle_sweep_page(now.mono, &router.topics.sweep);
             }
             Some(Component::Accounting) => {
                 self.router(now).with_table(|topics, env| topics.handle_usage_meta(id.seq, response, env))

@@ -357,6 +357,13 @@ impl TestBroker {
         }
     }
 
+    /// Executes the oldest held request, and goes on holding later ones.
+    pub(crate) fn execute_first_held_meta(&mut self) {
+        let (id, request) = self.held_meta.remove(0);
+        self.execute_meta(id, &request);
+        self.run_effects();
+    }
+
     fn execute_storage(&mut self, to: NodeId, request: BookieRequest) {
         if let BookieRequest::Add { id, ledger, entry, .. } = &request
             && self.is_bookie_full

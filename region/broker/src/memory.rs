@@ -6,6 +6,7 @@ use crate::broker::Broker;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MemoryBudgets {
     pub cache_bytes: u64,
+    pub idle_topic_bytes: u64,
     /// Per connection. A lower total would let one tenant's stalled publishes pause all other tenants.
     pub pending_publish_bytes: u64,
     pub throttle_queue_bytes: u64,
@@ -21,6 +22,8 @@ impl MemoryBudgets {
     pub fn apply(self, broker: &mut Broker) {
         broker.core.options.cache_bytes_max = self.cache_bytes;
         broker.topics.bound_caches(self.cache_bytes);
+        broker.core.options.idle_topic_bytes_max = self.idle_topic_bytes;
+        broker.topics.eviction.review_now();
         broker.ingress.conn_bytes_max = self.pending_publish_bytes;
         broker.ingress.is_memory_exhausted = self.is_exhausted;
         broker.clients.handles.producers.throttled.total_max = Some(self.throttle_queue_bytes);

@@ -15,7 +15,7 @@ use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::Outbox;
 use membership::{BundleId, Owner, Ownership};
-use tenancy::ServiceTopic;
+use tenancy::{BundleRange, ServiceTopic};
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
 use topic::log::replay::CreateTopic;
@@ -155,12 +155,18 @@ impl TopicRouter<'_> {
     /// Loads a topic for a background job if this node may serve it. On the leader, assigns an owner to a topic that has none.
     pub(crate) fn load_or_assign(&mut self, name: &TopicName) -> Option<OwnerId> {
         if self.core.owner_of(name) == Owner::Unowned {
-            let bundle = self.core.bundle_of(name).filter(|_| self.core.leader == Some(self.core.options.node))?;
-            self.with_bundles(|bundles, env| bundles.assign(&bundle, env));
+            self.assign_if_unowned(&self.core.bundle_of(name)?);
             return None;
         }
         self.bundles.require_owned(self.core, name).and_then(|()| self.core.require_bookies(name)).ok()?;
         self.load(name)
+    }
+
+    /// On the leader, assigns an owner to a bundle that has none.
+    pub(crate) fn assign_if_unowned(&mut self, bundle: &BundleId) {
+        if self.core.leader == Some(self.core.options.node) && self.core.cluster.owner(bundle) == Owner::Unowned {
+            self.with_bundles(|bundles, env| bundles.assign(bundle, env));
+        }
     }
 
     /// On a single-node region, loads the non-persistent topics left by an earlier process, so that unused ones are deleted. With
@@ -187,6 +193,7 @@ impl TopicRouter<'_> {
     pub(crate) fn remove_namespace(&mut self, namespace: &NamespaceName) {
         self.deleting_namespaces.end(namespace);
         self.settings.forget(namespace);
+        self.topics.evicted.drop_bundle(&(namespace.clone(), BundleRange::FULL));
         self.limits.throttles.remove_namespace(namespace);
         self.with_topics(
             |name| name.namespace() == namespace && !name.is_persistent(),
@@ -224,6 +231,12 @@ impl TopicRouter<'_> {
     }
 
     fn execute(&mut self, action: OwnershipAction) {
+        if let OwnershipAction::Close(bundle) | OwnershipAction::Inherit(bundle, _) | OwnershipAction::Abort(bundle) =
+            &action
+            && self.core.cluster.view().is_some()
+        {
+            self.topics.drop_summaries(self.now.mono, bundle);
+        }
         match action {
             OwnershipAction::Close(bundle) => {
                 self.with_topics_of(&bundle, |_| true, |topic, env| topic.begin_close(env))

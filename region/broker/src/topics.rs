@@ -5,7 +5,7 @@
 //! closed.
 //!
 //! **Invariants**
-//! - I1  a topic name is loaded at most once at a time.
+//! - I1  a topic name is loaded at most once at a time, apart from an instance that closes for its eviction (`eviction` I3).
 //! - I2  slots are never reused, so a late storage response never reaches another topic.
 //! - I3  the caches of all topics together are kept within `cache_bytes_max`.
 //! - I4  all but [`UNSHRUNK_MAX`] topics have released their spare capacity since they were last touched.
@@ -14,6 +14,9 @@
 
 mod cache_usage;
 pub(crate) mod deleting_namespaces;
+pub(crate) mod evicted;
+mod evicted_metrics;
+mod eviction;
 pub(crate) mod idle;
 pub(crate) mod ledger_ids;
 pub(crate) mod links;
@@ -21,6 +24,7 @@ mod mqtt_subscription;
 pub(crate) mod namespace_counters;
 mod queue_cleanup;
 pub(crate) mod refresh;
+mod reload;
 mod retired;
 mod salvages;
 mod slow_loads;
@@ -31,7 +35,9 @@ mod totals;
 mod usage_flush;
 
 use crate::topics::cache_usage::CacheUsage;
-use crate::topics::idle::IdleTracker;
+use crate::topics::evicted::EvictedTopics;
+use crate::topics::eviction::Eviction;
+use crate::topics::idle::{IdleTracker, UnusedSince};
 use crate::topics::ledger_ids::LedgerIds;
 use crate::topics::links::LinkRoutes;
 use crate::topics::namespace_counters::NamespaceCounters;
@@ -83,6 +89,12 @@ pub(crate) struct Topics {
     /// The topics that a power loss may have shortened.
     pub(crate) truncated: BTreeSet<OwnerId>,
     pub(crate) idle: IdleTracker,
+    pub(crate) eviction: Eviction,
+    pub(crate) evicted: EvictedTopics,
+    /// For the topics that close for their eviction: their inactivity, and when its next action is due.
+    unused_of_closing: BTreeMap<OwnerId, (Box<UnusedSince>, Mono)>,
+    /// While the sweep reads a page: the topics whose summaries in it may be outdated. `None`: all may be.
+    pub(crate) closed_during_read: Option<BTreeSet<TopicName>>,
     pub(crate) abandoned: AbandonedSubscriptions,
     pub(crate) refresh: PolicyRefresh,
     pub(crate) namespace_counters: NamespaceCounters,
@@ -119,6 +131,10 @@ impl Topics {
             truncated: BTreeSet::new(),
             refresh: PolicyRefresh::default(),
             idle: IdleTracker::default(),
+            eviction: Eviction::default(),
+            evicted: EvictedTopics::default(),
+            unused_of_closing: BTreeMap::new(),
+            closed_during_read: None,
             abandoned: AbandonedSubscriptions::default(),
             namespace_counters: NamespaceCounters::default(),
             pacer: PagePacer::default(),
@@ -178,10 +194,19 @@ impl Topics {
             }
             call => call,
         };
-        let slot = self.slot_of(name).unwrap_or_else(|| self.open(name, create, env));
+        if let TopicCall::Admin { id, op } = &call
+            && let Some(reply) = self.evicted.get(name).and_then(|evicted| evicted.summary.reply_to(op))
+        {
+            return topic::call::reply::reply(env.out, *id, reply);
+        }
+        let slot = self.slot_of(name).filter(|slot| !self.eviction.is_closing(*slot));
+        let slot = slot.unwrap_or_else(|| self.open(name, create, env));
         self.suspended.record_use(slot, name, env.now.mono);
-        if self.by_slot.contains_key(&slot) {
+        if let Some(topic) = self.by_slot.get_mut(&slot) {
             self.idle.record_call(slot, &call);
+            if reload::is_use(&call) {
+                self.eviction.record_use(topic);
+            }
         }
         if let Some(mut topic) = self.touch(slot) {
             topic.handle_call(call, env);
@@ -206,22 +231,23 @@ impl Topics {
         OwnerId(self.last_slot)
     }
 
-    /// Loads a topic that is not loaded.
+    /// Loads a topic that is not loaded, or that closes for its eviction.
     pub(crate) fn open(&mut self, name: &TopicName, create: CreateTopic, env: &mut TopicEnv<'_>) -> OwnerId {
         let slot = self.new_slot();
         self.suspended.record_use(slot, name, env.now.mono);
         if create != CreateTopic::Never && !env.core.directory.has_topic(name) {
             env.core.begin_topic_creation(name, 1);
         }
+        let before = self.by_name.insert(name.clone(), slot);
+        assert!(before.is_none_or(|before| self.eviction.is_closing(before)), "Topics I1: {name} was not loaded");
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
-            let topic = Topic::open(slot, name.clone(), create, rng, env);
+            let mut topic = Topic::open(slot, name.clone(), create, rng, env);
+            self.handle_arrival(&mut topic, before);
             self.by_slot.insert(slot, Box::new(topic));
         } else {
             self.non_persistent.insert(slot, NonPersistentTopic::open(slot, name.clone(), create, env));
         }
-        let before = self.by_name.insert(name.clone(), slot);
-        assert!(before.is_none(), "Topics I1: {name} was not loaded");
         slot
     }
 
@@ -234,7 +260,10 @@ impl Topics {
                 }
             }
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
-                if let Some(mut topic) = self.touch(OwnerId(owner & !TOPIC_RECORD_BIT)) {
+                let slot = OwnerId(owner & !TOPIC_RECORD_BIT);
+                if let Some(response) = self.eviction.pass(slot, id, response)
+                    && let Some(mut topic) = self.touch(slot)
+                {
                     topic.handle_record(id, response, env);
                 }
             }
@@ -350,6 +379,7 @@ impl Topics {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
             let share = classes.share(classes.of_topic(slot));
+            self.eviction.observe(topic, share, env.core.options.idle_topic_bytes_max);
             let read_path = topic.path.log.ledger().read_path();
             self.cache.record(slot, share, read_path.cache_bytes());
             self.blocks.record(slot, share, read_path.block_bytes());
@@ -418,7 +448,9 @@ impl Topics {
         if let Some(mut topic) = self.by_slot.remove(&slot) {
             self.namespace_counters.end(slot, &topic.counters(env), env.core);
             self.retired.push(env.now.mono, std::mem::take(&mut topic.path.subs));
-            self.by_name.remove(topic.path.log.name());
+            if self.slot_of(topic.path.log.name()) == Some(slot) {
+                self.by_name.remove(topic.path.log.name());
+            }
             env.core.end_topic_creation(topic.path.log.name());
             self.timers.set(slot, None);
             self.cache.forget(slot);
@@ -427,6 +459,7 @@ impl Topics {
             self.truncated.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);
+            self.handle_departure(&mut topic, env);
             if let Some(next) = env.close_limiter.end(slot) {
                 self.with(next, env, Topic::handle_close_permit);
             }

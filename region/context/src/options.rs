@@ -53,6 +53,8 @@ pub struct BrokerOptions {
     pub cached_lag_bytes_max: u64,
     /// Bytes that all topics together may cache.
     pub cache_bytes_max: u64,
+    /// Bytes that the loaded topics without clients may take together. Beyond that, they are evicted.
+    pub idle_topic_bytes_max: u64,
     /// Maximum number of concurrent connections.
     pub connections_max: u64,
     /// Whether key order is preserved across negative acknowledgements; advertised to clients.
@@ -109,6 +111,7 @@ impl BrokerOptions {
             topic_cache_bytes: 16 << 20,
             cached_lag_bytes_max: 0,
             cache_bytes_max: 128 << 20,
+            idle_topic_bytes_max: 512 << 20,
             connections_max: 50_000,
             ordered_negative_ack: false,
             load_backlogs: true,

@@ -89,6 +89,14 @@ impl Admin {
         self.pending.inactive.is_some()
     }
 
+    /// Whether no request waits.
+    pub(crate) fn is_idle(&self) -> bool {
+        let AdminPending { unloading, deleting, terminating, entry_queries, truncation, record_waiters, .. } =
+            &*self.pending;
+        let waiting = unloading.len() + deleting.len() + terminating.len() + entry_queries.len() + record_waiters.len();
+        waiting == 0 && truncation.is_none()
+    }
+
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.pending.truncation.as_ref().map(|truncation| truncation.due)
     }

@@ -25,6 +25,7 @@ use crate::log::{TopicLog, group_hold};
 use crate::publishing::Publishing;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
 use crate::subscriptions::{Subscriptions, fail_if_deleted};
+use crate::summary::Idle;
 use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{LedgerId, Mono, Position, earliest, untouched};
@@ -34,7 +35,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
-use tenancy::{Backlog, BacklogAction};
+use tenancy::{Backlog, BacklogAction, BacklogPolicy};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Subscriptions that one check advances, slowest first; later checks handle the rest.
@@ -89,6 +90,27 @@ impl BacklogGuard {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(self.state.due, self.state.expiries.front().map(|expiry| expiry.due))
+    }
+
+    /// Until a message of an unchanged backlog expires. A quota that only stops producers needs no check without them.
+    pub(crate) fn idle(&self, log: &TopicLog, subs: &Subscriptions, env: &TopicEnv<'_>) -> Idle {
+        if self.state.expiring || !self.state.expiries.is_empty() {
+            return Idle::No;
+        }
+        let start = backlog_start(log, subs).filter(|position| log.chain().entries_after(*position) > 0);
+        let Some(start) = start.filter(|_| has_backlog_limit(log)) else { return Idle::Forever };
+        let oldest = self.state.oldest.filter(|(known, _)| *known == log.chain().next(start));
+        let is_evicting = matches!(self.check_backlog_quota(log, subs, env), BacklogAction::Evict { .. });
+        let Some((_, arrival_ms)) = oldest.filter(|_| !is_evicting && self.state.delayed.is_none()) else {
+            return Idle::No;
+        };
+        let policies = &log.settings().policies;
+        let quota = policies.backlog_by_age;
+        let quota_s = quota.limit_s.filter(|_| quota.policy == BacklogPolicy::ConsumerBacklogEviction);
+        let limit_s = quota_s.into_iter().chain(policies.storage.message_ttl_s.map(u64::from)).min();
+        // Ages count in whole seconds, and one that equals a limit is within it.
+        let expiry_ms = |limit_s: u64| arrival_ms.saturating_add(limit_s.saturating_add(1).saturating_mul(1000));
+        limit_s.map_or(Idle::Forever, |limit_s| Idle::Until(expiry_ms(limit_s)))
     }
 
     /// Age of the oldest unacknowledged message in seconds; 0 when there is none.

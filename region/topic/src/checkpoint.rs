@@ -185,6 +185,17 @@ impl Checkpointing {
         self.save_checkpoint(path, env);
     }
 
+    /// Saves now what would be saved later, or what trimming waits for.
+    pub(crate) fn checkpoint_unsaved(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let ledger = path.log.ledger();
+        let is_required = ledger.options().checkpoint == CheckpointRule::Required;
+        let is_behind = ledger.cursors().durable_checkpoint() < path.log.state().observed();
+        if self.in_flight.is_none() && (self.due.is_some() || (is_required && is_behind)) {
+            self.due = None;
+            self.save_checkpoint(path, env);
+        }
+    }
+
     /// Responds to an admin request when the checkpoint of [`Self::checkpoint_now`] is durable.
     pub(crate) fn respond_when_saved(&self, id: AdminId, log: &mut TopicLog) {
         if let Some((ctx, _)) = self.in_flight {

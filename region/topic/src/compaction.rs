@@ -28,6 +28,7 @@ use crate::log::requests::{Completion, Ticket};
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::settings::TopicSettings;
 use crate::subscriptions::Subscriptions;
+use crate::summary::Idle;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use api::log_command::RunState;
@@ -79,6 +80,19 @@ struct State {
 impl Compaction {
     fn state(&mut self, now: Mono) -> &mut State {
         self.state.get_or_insert_with(|| Box::new(State::new(now)))
+    }
+
+    pub(crate) fn idle(&self, log: &TopicLog, now: base::Now) -> Idle {
+        let Some(state) = &self.state else { return Idle::Forever };
+        let engine = state.engine.as_ref().and_then(|engine| engine.next_deadline());
+        let has_deadline = engine.or(state.readers.next_deadline()).is_some();
+        if has_deadline || self.is_running() || state.is_truncating || state.deletion.is_some() {
+            return Idle::No;
+        }
+        match state.check_at {
+            None => Idle::Forever,
+            Some(_) => state.trigger.awaited_ms(log, now).map_or(Idle::No, Idle::Until),
+        }
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {

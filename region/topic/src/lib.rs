@@ -37,6 +37,7 @@ pub mod replication;
 pub mod settings;
 pub mod stats;
 pub mod subscriptions;
+pub mod summary;
 mod table_log;
 pub mod transactions;
 

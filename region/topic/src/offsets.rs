@@ -21,6 +21,7 @@ use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::{TopicLog, imported, origin_offset, time_rule};
 use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::publishing::queue::PublishQueue;
+use crate::summary::Idle;
 use adoption::Adoption;
 use api::admin_command::AdminReply;
 use api::event::{BrokerError, ErrorCode};
@@ -190,6 +191,11 @@ impl OffsetQueries {
         if let Some(check) = self.retention() {
             check.settle(log, env);
         }
+    }
+
+    pub(crate) fn idle(&self) -> Idle {
+        let of_retention = self.state.retention.as_ref().map_or(Idle::Forever, RetentionCheck::idle);
+        of_retention.min(Idle::unless(!self.state.pending.is_empty()))
     }
 
     pub(crate) fn next_deadline(&self, log: &TopicLog) -> Option<Mono> {
@@ -364,6 +370,17 @@ impl Query {
         self.stage = Stage::Time(search);
         Step::Time(step)
     }
+}
+
+/// The bounds that [`OffsetQuery::DurableBounds`] finds.
+pub(crate) fn durable_bounds(log: &TopicLog) -> LogBounds {
+    let end = log.state().next_index;
+    LogBounds { start: start_offset(log).min(end), end }
+}
+
+/// Whether no failover or replica has left a gap in the offsets.
+pub(crate) fn are_dense(log: &TopicLog) -> bool {
+    log.state().trailing_gap().is_none() && log_start::gaps(log.ledger()).next().is_none()
 }
 
 /// The position before the durable end. After a restart the state has not observed the entries that were trimmed.

@@ -15,6 +15,7 @@ mod commits;
 mod completions;
 mod copies;
 mod encryption;
+mod eviction;
 mod features;
 mod inactivity;
 mod inputs;
@@ -67,16 +68,29 @@ pub struct Topic {
     loading: Option<Box<SubscriptionLoad>>,
     /// Whether the topic is among those that may keep spare buffer capacity (`Topics` I4).
     pub has_spare_capacity: bool,
+    /// Whether the broker lists the topic among those that it may evict.
+    pub is_listed_for_eviction: bool,
+    /// While an evicted topic is loaded again: its summary.
+    pub expected: Option<Box<crate::summary::Summary>>,
 }
 
 impl Topic {
     /// Reports the topic's size to its tenant's account.
     pub fn charge_memory(&mut self) {
+        self.memory.set(self.memory_bytes());
+    }
+
+    pub fn tenant_account(&self) -> &tenancy::accounts::Account {
+        self.memory.account()
+    }
+
+    /// Roughly its size, without the cached entries.
+    pub fn memory_bytes(&self) -> usize {
         let subs = &self.path.subs;
         let state = self.path.log.state();
         let subscriptions = (subs.by_id.len() + subs.creating.len()) * crate::SUBSCRIPTION_BYTES;
         let sequences = (state.dedup.producer_count() + state.idempotence.producer_count()) * SEQUENCE_BYTES;
         let ledgers = self.path.log.chain().ledgers().len().saturating_sub(2) * LEDGER_BYTES;
-        self.memory.set(crate::TOPIC_BYTES + subscriptions + sequences + ledgers);
+        crate::TOPIC_BYTES + subscriptions + sequences + ledgers
     }
 }

@@ -6,6 +6,7 @@ use context::{BrokerContext, offload_rules};
 use ledger::ReplicationConfig;
 use managed::{CheckpointRule, ManagedOptions, OffloadRule, Retention, SegmentLimits};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::{Subscription, SubscriptionOptions};
@@ -101,6 +102,8 @@ pub struct SharedSettings {
     by_namespace: BTreeMap<NamespaceName, Arc<TopicSettings>>,
     /// Recently used log options, newest first.
     log_options: Vec<Arc<ManagedOptions>>,
+    /// The last result of [`Self::rules_for`], since the topics of a namespace usually have the same settings.
+    last_rules: Option<(TopicSettings, u32)>,
     /// The memory of all indexes of delayed messages.
     pub(crate) delay_budget: storage_index::delay::MemoryBudget,
 }
@@ -118,6 +121,25 @@ impl SharedSettings {
             self.by_namespace.insert(namespace.clone(), Arc::clone(&settings));
         }
         settings
+    }
+
+    /// A digest of the settings that decide when a topic without clients has work. It may differ between versions, which costs
+    /// each evicted topic one load.
+    pub fn rules_for(&mut self, settings: &TopicSettings, core: &BrokerContext) -> u32 {
+        if let Some((_, rules)) = self.last_rules.as_ref().filter(|(last, _)| last == settings) {
+            return *rules;
+        }
+        let TopicSettings { policies, remote_regions, kafka, is_object, .. } = settings;
+        let backlog = (policies.backlog_by_bytes, policies.backlog_by_age, policies.may_have_table);
+        let replication = (remote_regions, policies.is_protected);
+        let offload = offload_rules::store(core).ok().map(|options| {
+            (options.threshold_bytes, options.threshold_age, options.deletion_lag, options.journal_age, is_object)
+        });
+        let rules = (&policies.storage, backlog, policies.inactive_topics, kafka, replication, offload);
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(format!("{rules:?}"));
+        let rules = (hash >> 32) as u32;
+        self.last_rules = Some((settings.clone(), rules));
+        rules
     }
 
     /// Returns an instance shared with other logs that have equal options.
@@ -139,7 +161,7 @@ impl SharedSettings {
 
 impl TopicSettings {
     /// The current settings. A deleted namespace yields the broker's defaults; its topics are closing anyway.
-    fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
+    pub fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
         let mut policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
         if name.is_coordinator() {
             // Its log holds a table of this region, and no messages.

@@ -120,7 +120,7 @@ fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) 
     figures
 }
 
-fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
+pub(crate) fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
     let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
     let offloaded = log.ledger().store().record().offloaded();
     let meters = log.meters().offload();

@@ -60,6 +60,7 @@ impl Pressure {
         let share = |bytes: u64| bytes / resources.shards as u64 / divisor;
         MemoryBudgets {
             cache_bytes: share(resources.entry_cache_bytes).max(CACHE_BYTES_MIN), // I2
+            idle_topic_bytes: share(resources.idle_topic_bytes),
             pending_publish_bytes: PENDING_BYTES_CONN_MAX / divisor,
             throttle_queue_bytes: share(resources.throttle_queue_bytes),
             dispatch_buffer_bytes: share(resources.dispatch_buffer_bytes),

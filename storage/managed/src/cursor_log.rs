@@ -502,6 +502,16 @@ impl CursorLog {
         (self.roll.is_some(), matches!(self.phase, Phase::Closing(_)))
     }
 
+    /// Whether every operation is durable.
+    pub(crate) fn is_idle(&self) -> bool {
+        let is_writing = match &self.phase {
+            Phase::Open(writing) => writing.group.is_some(),
+            Phase::Closing(_) => true,
+            Phase::Absent | Phase::Sealed { .. } => false,
+        };
+        !is_writing && self.pending.is_empty() && self.roll.is_none()
+    }
+
     /// The position that the checkpoint covers even after a crash.
     pub(crate) fn checkpoint_floor(&self) -> Position {
         self.checkpoint_mark.lowest()

@@ -130,6 +130,10 @@ impl Offloading {
         self.due
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.steps.is_empty() && !self.is_committing && self.paused_until.is_none()
+    }
+
     /// Starts whatever is due.
     pub(crate) fn advance(&mut self, env: &mut OffloadEnv<'_>) {
         let has_grown = self.waits_after.is_some_and(|last| last != env.chain.last_confirmed());

@@ -144,6 +144,11 @@ impl Trimmer {
         self.recheck
     }
 
+    /// Whether the last plan is current and has been carried out.
+    pub(crate) fn is_idle(&self) -> bool {
+        !self.recheck && self.in_flight.is_none()
+    }
+
     /// Whether [`Self::plan`] should be called now (I1).
     pub(crate) fn wants_check(&self) -> bool {
         self.recheck && self.in_flight.is_none()

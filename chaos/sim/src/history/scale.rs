@@ -36,6 +36,9 @@ pub enum Path {
     /// A region crashed, or failed over, while an MQTT message waited in its log for memory.
     CrashAwaitingMemory,
     FailoverAwaitingMemory,
+    /// An idle topic was evicted, and one was loaded again from its summary.
+    TopicEvicted,
+    TopicReloaded,
     JournalFlushed,
     /// A flush or a merge reached the store after it was reported as failed.
     LateJournalWrite,

@@ -1,4 +1,4 @@
-//! Options of runs whose tenant is at one of its limits.
+//! Options of runs whose tenant or whose nodes are at one of their limits.
 
 use super::{Geography, Options, Pins, Workload};
 use base::Rng;
@@ -25,6 +25,15 @@ impl Options {
             file_bytes: 4 << 20,
             ..Self::compose(vec![workload], seed, &pins)
         }
+    }
+
+    /// The options of a seed for each workload that publishes, in turn, on nodes that evict every idle topic.
+    pub fn of_eviction_seed(seed: u64, pins: &Pins) -> Self {
+        let workloads: Vec<_> = Workload::ALL.into_iter().filter(|workload| *workload != Workload::Access).collect();
+        // Replicated topics stay loaded.
+        let single = pins.regions.is_none_or(|regions| regions == 1).then_some(Geography::Single);
+        let pins = Pins { geography: pins.geography.or(single), ..pins.clone() };
+        Self { evicts: true, ..Self::compose(vec![workloads[seed as usize % workloads.len()]], seed, &pins) }
     }
 
     /// The options of a seed for producers that exceed the publish rate of their role.

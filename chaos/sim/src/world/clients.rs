@@ -1,6 +1,6 @@
 //! Clients and their connections.
 
-use super::{Event, Phase, World};
+use super::{Event, Phase, World, eviction};
 use crate::bugs::Bug;
 use crate::client::{Client, ClientIo, SendStamp, Stream};
 use crate::history::Ended;
@@ -121,7 +121,8 @@ impl World {
         }
         let (host, shard) = self.host_for(client);
         let server = self.hosts[host].shard(shard);
-        let Some(process) = self.hosts[host].process_of(server) else {
+        let is_reachable = !eviction::are_clients_cut_off(self);
+        let Some(process) = self.hosts[host].process_of(server).filter(|_| is_reachable) else {
             // Refused: try again in a while.
             let wait = 100 * MS + self.rng.clients.below(400 * MS);
             self.queue.schedule(self.now + wait, Event::Dial { client });

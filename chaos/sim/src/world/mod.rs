@@ -15,6 +15,7 @@
 mod apps;
 mod clients;
 mod disks;
+mod eviction;
 mod gateways;
 mod geo_faults;
 mod links;

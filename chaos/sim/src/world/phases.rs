@@ -1,6 +1,6 @@
 //! Moves a run from phase to phase.
 
-use super::{Event, Phase, World, gateways, memory, moves, objects, operations};
+use super::{Event, Phase, World, eviction, gateways, memory, moves, objects, operations};
 use crate::queue::{MS, SECOND, Time};
 
 /// A world that is not quiescent this long after the faults is stuck.
@@ -92,6 +92,7 @@ impl World {
             self.start_late_producers();
         }
         memory::update(self);
+        eviction::update(self);
         self.queue.schedule(self.now + 100 * MS, Event::CheckPhase);
     }
 }

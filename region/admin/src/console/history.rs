@@ -100,9 +100,10 @@ impl Collector {
             self.collection.items += list.iter().map(items).sum::<usize>();
             let reading = |topic: &TopicMetrics| {
                 let Counters { messages_in, messages_out, bytes_in, bytes_out, .. } = topic.counters;
-                let of_clients = topic.subscriptions.iter().filter(|sub| !sub.is_internal);
+                let of_clients = topic.subscriptions.iter().filter(|sub| !sub.is_internal || !topic.is_one_topic());
                 let backlog = of_clients.map(|sub| sub.backlog.msg_backlog).sum();
-                let series = topic_series(&topic.name, context.directory());
+                let mut series = topic_series(&topic.name, context.directory());
+                series.retain(|series| topic.is_one_topic() || series.level < Level::Topic);
                 Reading { series, counters: [messages_in, messages_out, bytes_in, bytes_out], backlog }
             };
             self.collection.readings.push(list.iter().filter(|topic| !topic.name.is_system()).map(reading).collect());

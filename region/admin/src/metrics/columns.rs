@@ -30,7 +30,7 @@ const SIZE: &str = "Entries of the last minute in this size bucket (not cumulati
 
 #[rustfmt::skip]
 pub(super) const TOPIC: &[Column<TopicMetrics>] = &[
-    sum("pulsar_subscriptions_count", "Subscriptions, including readers.", |own| own.subscriptions.len() as f64),
+    sum("pulsar_subscriptions_count", "Subscriptions, including readers.", |own| number(own.subscription_count())),
     sum("pulsar_producers_count", "Connected producers.", |own| number(own.producers)),
     sum("pulsar_consumers_count", "Connected consumers.", |own| number(own.consumers())),
     sum("pulsar_rate_in", "Messages per second from producers and other regions.", |own| own.traffic.msg_rate_in),

@@ -37,6 +37,8 @@ pub(crate) struct Row {
     partitions: u32,
     /// The fraction of the topic that this row accounts for in the region's [`Distinct`] totals.
     share: f64,
+    /// It is the sum of evicted topics, which count only for their namespace.
+    is_sum: bool,
     sum: Sum,
     subscriptions: Vec<SubscriptionMetrics>,
     /// As in a [`Group`].
@@ -169,6 +171,15 @@ impl Sum {
         }
     }
 
+    /// Each partition counts as a topic.
+    fn of_evicted(sum: &TopicMetrics) -> Self {
+        let loaded = sum.topic_count();
+        let subscriptions = sum.subscription_count();
+        let distinct = Distinct { topics: loaded as f64, subscriptions: subscriptions as f64, ..Distinct::default() };
+        let stored = sum.storage.storage_size;
+        Self { loaded, stored, backlog: sum.backlog(), subscriptions, distinct, ..Self::default() }
+    }
+
     fn add_group(&mut self, name: &str, lag: u64, consumers: u64) {
         self.backlog += lag;
         self.consumers += consumers;
@@ -214,11 +225,13 @@ impl Row {
     pub(crate) fn of(topic: TopicMetrics, directory: &Directory, is_only_node: bool) -> Self {
         let whole = topic.name.partition().map(|_| topic.name.partitioned());
         let whole = whole.and_then(|whole| directory.partitions(&whole).map(|partitions| (whole, partitions)));
-        let sum = Sum::of(&topic);
+        let is_sum = !topic.is_one_topic();
+        let sum = if is_sum { Sum::of_evicted(&topic) } else { Sum::of(&topic) };
         let flows = topic.replication.into_iter().map(|(region, link)| (region, link.msg_rate_in, link.msg_rate_out));
         let (name, partitions) = whole.unwrap_or_else(|| (topic.name.clone(), 0));
         let share = if is_only_node { 1.0 } else { 1.0 / f64::from(partitions.max(1)) };
         Self {
+            is_sum,
             log: topic.name,
             name,
             partitions,
@@ -233,8 +246,12 @@ impl Row {
 pub(crate) fn grouped(rows: Batches<Row>, survey: &GroupMetrics) -> Groups {
     let mut groups = Groups::new();
     let mut shares: BTreeMap<TopicName, f64> = BTreeMap::new();
-    for Row { log, name, partitions, share, mut sum, subscriptions, flows } in rows.into_iter().flatten() {
+    for Row { log, name, partitions, share, is_sum, mut sum, subscriptions, flows } in rows.into_iter().flatten() {
         let group = groups.entry(name.namespace().clone()).or_default();
+        if is_sum {
+            group.sum.add(&sum);
+            continue;
+        }
         for subscription in subscriptions.iter().filter(|subscription| !subscription.is_internal) {
             let key = (name.clone(), subscription.name.to_string(), GroupKind::Subscription);
             let total = group.subscriptions.entry(key).or_default();

@@ -187,7 +187,10 @@ impl GroupMetrics {
     ) {
         self.kafka.iter().for_each(|kafka| kafka.add(families, cluster));
         let mut sums = GroupSums::new(false);
-        for topic in batches.iter().flatten().filter(|topic| topic.name.is_persistent() && !topic.name.is_system()) {
+        // A topic that is evicted or loaded during a collection can be in two pages.
+        let mut seen = BTreeSet::new();
+        let topics = batches.iter().flatten().rev().filter(|topic| seen.insert(&topic.name));
+        for topic in topics.filter(|topic| topic.name.is_persistent() && !topic.name.is_system()) {
             for sub in topic.subscriptions.iter().filter(|sub| !sub.is_internal) {
                 let (lag, lag_seconds) = self.lag_of(&topic.name, sub);
                 let consumers = sub.consumers.len() as u64;
@@ -204,7 +207,8 @@ impl GroupMetrics {
         BTreeSet::from_iter(largest.into_items())
             .into_iter()
             .for_each(|index| add_series(families, cluster, all[index]));
-        let left_out = all.len().saturating_sub(groups_max) + self.left_out;
+        let summed = batches.iter().flatten().filter(|topic| !topic.is_one_topic() && topic.subscription_count() > 0);
+        let left_out = all.len().saturating_sub(groups_max) + self.left_out + summed.count();
         let help = "Groups without series on this page, because of its size limit; a lower bound.";
         families.add("meridian_metrics_groups_left_out", help, cluster, left_out as f64);
         let help = "Coordinators, services and partitions of groups that did not respond for this page.";

@@ -13,6 +13,9 @@ use api::txn::CoordinatorStats;
 const BROKER: &[Column<BrokerStats>] = &[
     sum("pulsar_active_connections", "Connections of clients.", |own| number(own.connections)),
     sum("pulsar_broker_topics_count", "Loaded topics.", |own| number(own.topics)),
+    sum("meridian_broker_topics_evicted", "Idle topics of which only a summary is in memory.", |own| number(own.evicted_topics)),
+    sum("meridian_broker_topic_evictions_total", "Idle topics that were evicted.", |own| number(own.evictions_total)),
+    sum("meridian_broker_topic_reloads_total", "Evicted topics that were loaded again.", |own| number(own.reloads_total)),
     sum("meridian_broker_topics_truncated", "Loaded topics that a power loss may have shortened.", |own| number(own.truncated_topics)),
     sum("meridian_broker_topics_damaged", "Topics that have lost data which is neither restored nor given up.", |own| number(own.damaged_topics)),
     sum("meridian_broker_losses_recorded_total", "Ranges of lost data that were given up on this node.", |own| number(own.recorded_losses)),

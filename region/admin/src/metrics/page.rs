@@ -101,7 +101,8 @@ pub(super) fn add_namespaces(
     options: MetricsOptions,
 ) {
     let all = || batches.iter().flatten();
-    let namespaces = grouped(all().map(|topic| (topic.name.namespace(), topic)));
+    let mut namespaces = grouped(all().map(|topic| (topic.name.namespace(), topic)));
+    namespaces.values_mut().for_each(keep_latest);
     let mut tables = Tables::new();
     let tenants = grouped(all().flat_map(|topic| {
         topic.replication.iter().map(|(region, link)| ((topic.name.tenant().as_str(), region.as_str()), link))
@@ -114,14 +115,17 @@ pub(super) fn add_namespaces(
         let name = namespace.to_string();
         let labels = cluster.and("namespace", &name);
         let lag_labels = cluster.and("tenant", namespace.tenant().as_str()).and("namespace", &name);
-        families.add("pulsar_topics_count", "Loaded topics.", &labels, topics.len() as f64);
+        let count: u64 = topics.iter().map(|topic| topic.topic_count()).sum();
+        families.add("pulsar_topics_count", "Loaded and evicted topics.", &labels, count as f64);
         for (region, links) in links_of(topics) {
             tables.lags.add(&lag_labels.and("remote_cluster", region), links);
         }
         if folded.contains(namespace) {
             tables.add_folded(&labels, topics); // M2
         } else {
-            topics.iter().for_each(|topic| tables.add_topic(&labels, &lag_labels, topic));
+            let (listed, sums): (Vec<_>, Vec<_>) = topics.iter().partition(|topic| topic.is_one_topic());
+            listed.into_iter().for_each(|topic| tables.add_topic(&labels, &lag_labels, topic));
+            tables.add_sums(&labels, &sums); // M2
         }
     }
     tables.finish(families);
@@ -129,6 +133,14 @@ pub(super) fn add_namespaces(
     families.add("meridian_metrics_series", "Series of tenants, namespaces and topics on this page.", cluster, series);
     let help = "Namespaces reported without per-topic series.";
     families.add("meridian_metrics_folded_namespaces", help, cluster, folded.len() as f64);
+}
+
+/// A topic that is evicted or loaded during a collection can be in two pages, and Prometheus refuses equal labels.
+fn keep_latest(topics: &mut Vec<&TopicMetrics>) {
+    let mut seen = BTreeSet::new();
+    topics.reverse();
+    topics.retain(|topic| !topic.is_one_topic() || seen.insert(&topic.name));
+    topics.reverse();
 }
 
 /// `others`: series that belong to no namespace and count towards the limit.
@@ -275,6 +287,13 @@ impl Tables {
         for (region, links) in links {
             self.replication.add(&labels.and("remote_cluster", region), links);
         }
+    }
+
+    /// Adds the evicted topics that are too many to list, without the label `topic`. They have no traffic and no counters.
+    fn add_sums(&mut self, labels: &Labels, sums: &[&TopicMetrics]) {
+        self.topics.add(labels, sums.iter().copied());
+        self.backlogs.add(&labels.and("remote_cluster", "local"), sums.iter().copied());
+        self.subscriptions.add(labels, sums.iter().flat_map(|sum| &sum.subscriptions));
     }
 
     /// Adds the families common to a topic and a folded namespace.

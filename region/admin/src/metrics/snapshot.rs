@@ -3,7 +3,7 @@
 use super::process::ResourceUsage;
 use super::usage::TenantsUsage;
 use api::admin_command::BrokerStats;
-use api::stats::TopicMetrics;
+use api::stats::{MetricsSource, TopicMetrics};
 use base::NamespaceName;
 use context::BrokerOptions;
 use std::collections::BTreeMap;
@@ -77,6 +77,11 @@ impl Members {
 impl MetricsSnapshot {
     pub(crate) fn topics(&self) -> impl Iterator<Item = &TopicMetrics> + Clone {
         self.batches.iter().flatten()
+    }
+
+    /// The persistent topics that are loaded.
+    pub(crate) fn loaded_logs(&self) -> impl Iterator<Item = &TopicMetrics> {
+        self.topics().filter(|topic| topic.source == MetricsSource::Loaded && topic.name.is_persistent())
     }
 
     /// The topics of each namespace, in collection order.

@@ -67,9 +67,7 @@ pub(crate) fn ledger_work(_context: &Context<'_>, _call: Call) -> Next {
     collect::take(|_, snapshot| {
         Step::report(move |_| {
             let mut all: BTreeMap<String, BTreeMap<String, Value>> = BTreeMap::new();
-            for TopicMetrics { name, ledger_work: work, .. } in
-                snapshot.topics().filter(|topic| topic.name.is_persistent())
-            {
+            for TopicMetrics { name, ledger_work: work, .. } in snapshot.loaded_logs() {
                 // A managed ledger opens data and cursor ledgers together, and deletes both through one queue.
                 let counts = json!({
                     "dataLedgerOpenOp": u8::from(work.opens), "dataLedgerCloseOp": u8::from(work.closes_data),
@@ -96,7 +94,7 @@ fn of_node(snapshot: &MetricsSnapshot, usage: &ProcessUsage) -> [(Value, Value);
     let cluster = snapshot.options.region_name.as_str();
     let about = |metric: &str| json!({ "broker": snapshot.host(), "cluster": cluster, "metric": metric });
     let cache = json!({
-        "brk_ml_count": snapshot.topics().filter(|topic| topic.name.is_persistent()).count(),
+        "brk_ml_count": snapshot.loaded_logs().count(),
         "brk_ml_cache_used_size": broker.cache_bytes,
         "brk_ml_cache_evictions": broker.cache.evictions as u64,
         "brk_ml_cache_hits_rate": broker.cache.hits_rate,
@@ -127,7 +125,7 @@ fn of_namespace(topics: &[&TopicMetrics]) -> Value {
         "brk_out_tp_rate": rate(|own| own.traffic.msg_throughput_out),
         "brk_storage_size": count(&|own| own.storage.storage_size),
         "brk_no_of_producers": count(&|own| own.producers),
-        "brk_no_of_subscriptions": count(&|own| own.subscriptions.len() as u64),
+        "brk_no_of_subscriptions": count(&TopicMetrics::subscription_count),
         "brk_no_of_consumers": count(&TopicMetrics::consumers),
         "brk_no_of_replicators": links().count(),
         "brk_msg_backlog": count(&TopicMetrics::backlog),

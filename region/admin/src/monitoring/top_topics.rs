@@ -56,7 +56,7 @@ fn add(_context: &Context<'_>, ranking: &mut Ranking, topics: Vec<TopicMetrics>)
     for topic in topics.iter().filter(|topic| is_shown(&topic.name)) {
         let row = Activity::of(topic);
         found.total.add(&row);
-        found.topics.push(row);
+        found.topics.extend(topic.is_one_topic().then_some(row));
     }
     by.keep_top(&mut found.topics, *rows);
     assert!(found.topics.len() <= *rows, "top_topics I1");

@@ -8,6 +8,11 @@ use crate::txn::{COORDINATORS, CoordinatorStats};
 pub struct BrokerStats {
     pub connections: u64,
     pub topics: u64,
+    /// Topics of which only a summary is in memory.
+    pub evicted_topics: u64,
+    /// Topics that were evicted since startup, and evicted ones that were loaded again.
+    pub evictions_total: u64,
+    pub reloads_total: u64,
     /// Loaded topics that a power loss may have shortened.
     pub truncated_topics: u64,
     /// Topics that have lost data which is not recorded.

@@ -23,10 +23,11 @@ impl Default for MetricsOptions {
     }
 }
 
-/// One loaded topic.
+/// One topic, or the sum of several evicted ones.
 #[derive(Clone, Debug)]
 pub struct TopicMetrics {
     pub name: TopicName,
+    pub source: MetricsSource,
     pub traffic: TopicTraffic,
     pub storage: TopicStorage,
     pub entries: EntryStats,
@@ -43,6 +44,20 @@ pub struct TopicMetrics {
     pub counters: Counters,
     /// Totals of all topics that its namespace has had on this node, as of their last collection.
     pub namespace_counters: Counters,
+}
+
+/// Where the figures of a [`TopicMetrics`] come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetricsSource {
+    Loaded,
+    /// The summary of an evicted topic. It has no traffic and no clients.
+    Summary,
+    /// The summaries of evicted topics that are too many to list. Only the namespace of the name has a meaning, and one internal
+    /// subscription has the backlog of all.
+    Sum {
+        topics: u64,
+        subscriptions: u64,
+    },
 }
 
 /// The features that most topics do not use; each is `None` while unused. Totals count since the topic was loaded.
@@ -148,6 +163,7 @@ impl TopicMetrics {
         };
         Self {
             name,
+            source: MetricsSource::Loaded,
             traffic,
             storage: TopicStorage::default(),
             entries: EntryStats::default(),
@@ -160,6 +176,25 @@ impl TopicMetrics {
             replication: Vec::new(),
             counters,
             namespace_counters: Counters::default(),
+        }
+    }
+
+    /// Whether the figures are those of one topic, which has the name.
+    pub fn is_one_topic(&self) -> bool {
+        !matches!(self.source, MetricsSource::Sum { .. })
+    }
+
+    pub fn topic_count(&self) -> u64 {
+        match self.source {
+            MetricsSource::Loaded | MetricsSource::Summary => 1,
+            MetricsSource::Sum { topics, .. } => topics,
+        }
+    }
+
+    pub fn subscription_count(&self) -> u64 {
+        match self.source {
+            MetricsSource::Loaded | MetricsSource::Summary => self.subscriptions.len() as u64,
+            MetricsSource::Sum { subscriptions, .. } => subscriptions,
         }
     }
 

@@ -26,6 +26,9 @@ impl Broker {
         BrokerStats {
             connections: self.sessions.len() as u64,
             topics: self.topics.by_name.len() as u64,
+            evicted_topics: self.topics.evicted.len() as u64,
+            evictions_total: self.topics.eviction.evictions_total,
+            reloads_total: self.topics.evicted.reloads_total,
             truncated_topics: self.topics.truncated.len() as u64,
             damaged_topics: self.topics.salvages.damaged(&self.core).count() as u64,
             recorded_losses: self.topics.salvages.recorded_total,

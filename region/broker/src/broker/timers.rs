@@ -50,9 +50,12 @@ timer_table! {
         PolicyRefresh,
         EncryptionKeys,
         BackgroundLoader,
+        /// Loads evicted topics for their policies.
+        EvictedTopics,
         AbandonedTopics,
         InactiveCleanup,
         UsageSweep,
+        Eviction,
         /// The deadlines of the loaded topics, and the check for topics whose object store is slow.
         Topics,
         UsageWrites,
@@ -104,6 +107,8 @@ impl Broker {
             Timer::PolicyRefresh => self.topics.refresh.next_deadline(),
             Timer::EncryptionKeys => self.maintenance.keys.next_deadline(),
             Timer::BackgroundLoader => self.maintenance.loader.next_deadline(),
+            Timer::EvictedTopics => self.maintenance.evicted.next_deadline(&self.topics.evicted),
+            Timer::Eviction => self.topics.eviction.next_deadline(),
             Timer::AbandonedTopics => self.topics.abandoned.next_deadline(),
             Timer::InactiveCleanup => self.maintenance.inactive.next_deadline(&self.topics.idle),
             Timer::UsageSweep => self.sweeper.next_deadline(&self.topics.sweep),
@@ -134,6 +139,7 @@ impl Broker {
                     self.with_clients(now, Clients::check_sessions);
                     crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
                     self.router(now).with_table(Topics::fail_overdue);
+                    self.topics.eviction.review_tenants();
                 }
             }
             Timer::ClientChecks => self.with_clients(now, Clients::run_due_checks),
@@ -188,6 +194,13 @@ impl Broker {
                     maintenance.loader.step(router);
                 }
             }
+            Timer::EvictedTopics => {
+                if self.is_due(timer, now) {
+                    let RouterUsers { router, maintenance, .. } = &mut self.split(now);
+                    maintenance.evicted.step(router);
+                }
+            }
+            Timer::Eviction => self.router(now).with_table(Topics::on_eviction_deadline),
             Timer::AbandonedTopics => {
                 self.router(now).with_table(|topics, env| topics.abandoned.on_deadline(&topics.by_slot, env));
             }

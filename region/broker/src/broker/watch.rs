@@ -56,7 +56,7 @@ impl Broker {
                 self.bundles.confirmations.handle_change(&event, &self.core);
                 self.maintenance.loader.handle_owners_changed(now.mono);
                 self.clients.services.hosts.check_soon(now.mono);
-                self.topics.sweep.schedule(now.mono);
+                self.topics.sweep.handle_owners_changed(now.mono);
                 continue;
             }
             let clusters = clusters_at(&event.key, &self.core);
@@ -191,6 +191,7 @@ impl Broker {
                     return router.core.end_topic_creation(topic);
                 }
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
+                router.topics.evicted.remove(topic);
                 inactive::handle_topic_gone(topic, router);
                 // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
                 if topic.is_persistent() && router.core.cluster.view().is_some() && router.core.is_replicated(topic) {

@@ -1,7 +1,7 @@
 //! Background loading of topics that have work to do without a client: after a restart, an unload or a policy change.
 //!
 //! A round scans the region's topics and loads this node's topics that have time-based policies or are geo-replicated. The leader
-//! assigns owners to such topics if they have none.
+//! assigns owners to such topics if they have none. It skips evicted topics, so it waits until the sweep has read their summaries.
 //!
 //! **Invariants**
 //! - I1  at most [`OPENING_MAX`] topics are opened at a time, to leave storage capacity for topics with clients.
@@ -16,11 +16,14 @@ use membership::Owner;
 use std::time::Duration;
 use tenancy::{BacklogPolicy, BacklogQuota, EffectivePolicies};
 use topic::Phase;
+use topic::accounting::sweep::Sweep;
 
 /// Delay from a change to the round that it triggers.
 pub(crate) const START_DELAY: Duration = Duration::from_secs(2);
 /// Interval between rounds.
 const ROUND_INTERVAL: Duration = Duration::from_secs(60);
+/// A round that has scanned many topics is followed by a longer pause: this much for each.
+const INTERVAL_PER_TOPIC: Duration = Duration::from_millis(2);
 /// Interval between the rounds that also load the topics of suspended tenants, which close again.
 const SUSPENDED_INTERVAL: Duration = Duration::from_secs(600);
 /// Pause between two steps of a round.
@@ -36,13 +39,18 @@ const SCANNED_MAX: usize = 512;
 pub(crate) struct BackgroundLoader {
     next: Option<Mono>,
     round: Option<LoadRound>,
+    /// When the next round is due even without a change.
+    repeat_at: Option<Mono>,
     suspended_due: Mono,
+    /// A round has skipped a topic that may have a summary.
+    awaits_summaries: bool,
 }
 
 #[derive(Debug, Default)]
 struct LoadRound {
     due: Mono,
     loads_suspended: bool,
+    scanned: u32,
     /// The last namespace that is done.
     done: Option<NamespaceName>,
     /// The last scanned topic.
@@ -77,7 +85,7 @@ fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
 
 impl BackgroundLoader {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.round.as_ref().map(|round| round.due).or(self.next)
+        self.round.as_ref().map(|round| round.due).or(earliest(self.next, self.repeat_at))
     }
 
     pub(super) fn handle_policy_change(&mut self, now: Mono, scope: &TopicScope, core: &BrokerContext) {
@@ -94,8 +102,16 @@ impl BackgroundLoader {
 
     /// Called when nodes or owners changed: this node may own other topics now.
     pub(crate) fn handle_owners_changed(&mut self, now: Mono) {
-        if self.next.is_some() {
+        if self.next.or(self.repeat_at).is_some() {
             self.begin_by(now + START_DELAY);
+        }
+    }
+
+    /// Called when the sweep has read a page.
+    pub(crate) fn handle_sweep_page(&mut self, now: Mono, sweep: &Sweep) {
+        if self.awaits_summaries && sweep.has_read_summaries() {
+            self.awaits_summaries = false;
+            self.begin_by(now);
         }
     }
 
@@ -113,6 +129,7 @@ impl BackgroundLoader {
         let now = router.now;
         let mut round = self.round.take().unwrap_or_else(|| {
             self.next = None;
+            self.repeat_at = None;
             let loads_suspended = now.mono >= self.suspended_due;
             if loads_suspended {
                 self.suspended_due = now.mono + SUSPENDED_INTERVAL;
@@ -130,7 +147,8 @@ impl BackgroundLoader {
             let Some(namespace) = router.core.directory.namespace_after(round.done.as_ref()).cloned() else { return };
             let after = round.seen.take().filter(|topic| *topic.namespace() == namespace);
             if after.is_some() || may_have_work(&namespace, router.core) {
-                self.begin_by(now.mono + ROUND_INTERVAL); // I2
+                round.scanned = round.scanned.saturating_add(1);
+                self.repeat_at = Some(now.mono + ROUND_INTERVAL.max(INTERVAL_PER_TOPIC * round.scanned)); // I2
                 let after = after.as_ref().map(TopicName::local);
                 round.seen = router.core.directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
             }
@@ -147,7 +165,7 @@ impl BackgroundLoader {
 
     /// Returns the topic's slot if this call loads it.
     fn load_if_needed(&mut self, name: &TopicName, router: &mut TopicRouter<'_>) -> Option<OwnerId> {
-        if router.topics.has(name) {
+        if router.topics.has(name) || router.topics.evicted.get(name).is_some() {
             return None;
         }
         let policies = router.core.directory.effective(name)?;
@@ -159,6 +177,9 @@ impl BackgroundLoader {
         }
         if router.core.owner_of(name) == Owner::Unowned {
             self.begin_by(router.now.mono + START_DELAY);
+        } else if !router.topics.sweep.has_read_summaries() && !router.core.is_replicated(name) {
+            self.awaits_summaries = true;
+            return None;
         }
         router.load_or_assign(name)
     }

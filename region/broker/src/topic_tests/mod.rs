@@ -16,6 +16,7 @@ mod delayed_backlog;
 mod delete;
 mod dispatch;
 mod divergence;
+mod eviction;
 mod fencing;
 mod formats;
 mod full_disk;

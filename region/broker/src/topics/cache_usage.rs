@@ -59,6 +59,24 @@ impl CacheUsage {
         }
     }
 
+    /// Like [`Self::forget`], and returns what was recorded.
+    pub(crate) fn take(&mut self, topic: OwnerId) -> Option<(Share, u64)> {
+        let CachedTopic { class, bytes, .. } = *self.by_topic.get(&topic)?;
+        let weight = self.accounts.get(&class)?.weight.try_into().ok()?;
+        self.forget(topic);
+        Some((Share { class, weight }, bytes))
+    }
+
+    /// The tenants that have something cached.
+    pub(crate) fn classes(&self) -> impl Iterator<Item = SchedulingClass> {
+        self.accounts.keys().copied()
+    }
+
+    /// A tenant's least recently used topic.
+    pub(crate) fn oldest_of(&self, class: SchedulingClass) -> Option<OwnerId> {
+        self.accounts.get(&class)?.by_age.first_key_value().map(|(_, topic)| *topic)
+    }
+
     pub(crate) fn total(&self) -> u64 {
         self.total
     }
@@ -74,7 +92,7 @@ impl CacheUsage {
         if self.accounts.get(&self.victim).is_none_or(|account| held(account) <= even) {
             self.victim = *self.accounts.iter().max_by_key(|(_, account)| held(account))?.0;
         }
-        self.accounts.get(&self.victim)?.by_age.first_key_value().map(|(_, topic)| *topic)
+        self.oldest_of(self.victim)
     }
 
     fn subtract(&mut self, CachedTopic { class, age, bytes }: CachedTopic) {

@@ -1,6 +1,7 @@
 //! Inactivity tracking for subscription expiry and inactive topic deletion.
 //!
-//! Only loaded topics with such a policy are tracked; their state is updated whenever they settle.
+//! Only loaded topics with such a policy are tracked; their state is updated whenever they settle. An evicted topic keeps it as
+//! [`UnusedSince`].
 //!
 //! **States**  A replicated topic: used → unused → links suspended (other regions have all entries) → unlinked (their links are
 //! suspended too) → deleted. Any use returns it to the first state.
@@ -21,8 +22,11 @@ use base::{FixedMap, Mono, OwnerId, Position, RegionName, SubscriptionName, earl
 use context::BrokerContext;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use subscription::Subscription;
 use subscription::env::SubId;
+use tenancy::EffectivePolicies;
 use topic::call::TopicCall;
+use topic::summary::Summary;
 use topic::{Topic, TopicEnv};
 
 /// Inactive time before a topic is deleted, if its policy sets none.
@@ -44,6 +48,39 @@ struct Inactivity {
     is_retired: bool,
     /// The regions that have reported the suspension of their links.
     suspended_by: BTreeSet<RegionName>,
+    /// From before the topic was loaded. Each part is taken when it applies, and dropped by a use.
+    earlier: UnusedSince,
+}
+
+/// Since when an evicted topic and its subscriptions have been unused.
+#[derive(Debug, Default)]
+pub(crate) struct UnusedSince {
+    topic: Option<Mono>,
+    subscriptions: Vec<(SubscriptionName, Mono)>,
+}
+
+impl UnusedSince {
+    /// For a summary that was read from the metadata store: time counts from now (I1). Also returns when an action may be due.
+    pub(crate) fn from_now(now: Mono, summary: &Summary, policies: &EffectivePolicies) -> Option<(Box<Self>, Mono)> {
+        let expiry = policies.storage.subscription_expiration_minutes.filter(|_| !summary.subscriptions.is_empty());
+        let expiry = expiry.map(|minutes| Duration::from_secs(u64::from(minutes) * 60));
+        let deletion = (policies.inactive_topics.delete_while_inactive && summary.is_unused).then(|| period(policies));
+        let wait = expiry.into_iter().chain(deletion).min()?;
+        let expiring = summary.subscriptions.iter().filter(|_| expiry.is_some());
+        let subscriptions = expiring.map(|sub| (sub.name.clone(), now)).collect();
+        Some((Box::new(Self { topic: deletion.map(|_| now), subscriptions }), now + wait))
+    }
+
+    /// Its size in a box. The names are shared with the summary.
+    pub(crate) fn bytes(&self) -> usize {
+        size_of::<Self>() + self.subscriptions.capacity() * size_of::<(SubscriptionName, Mono)>()
+    }
+}
+
+/// How long a topic must be unused before it is deleted.
+fn period(policies: &EffectivePolicies) -> Duration {
+    let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
+    seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs)
 }
 
 /// The next action on a topic or subscription that stays unused.
@@ -94,6 +131,9 @@ impl IdleTracker {
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
         let changed =
             topic.path.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
+        if topic.is_loading() {
+            return false;
+        }
         if !topic.has_inactivity_policy() {
             return self.forget(topic.path.log.slot()) && topic.path.resume_links(env);
         }
@@ -103,6 +143,21 @@ impl IdleTracker {
         let expires = first.zip(topic.path.log.expiry()).map(|(since, after)| since + after);
         self.timers.set(topic.path.log.slot(), earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
         unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.path.resume_links(env)
+    }
+
+    /// The state of a topic that is about to be evicted, and when its next action is due.
+    pub(crate) fn save(&self, topic: &Topic) -> Option<(Box<UnusedSince>, Mono)> {
+        let slot = topic.path.log.slot();
+        let unused = self.by_slot.get(&slot)?;
+        let since = |sub: &Subscription| Some((sub.name().clone(), unused.subscriptions.as_ref()?.get(sub.id())?));
+        let subscriptions = topic.path.subs.by_id.values().filter_map(since).collect();
+        let saved = UnusedSince { topic: unused.topic.map(|(since, _)| since), subscriptions };
+        Some((Box::new(saved), self.timers.get(slot)?))
+    }
+
+    /// Called when an evicted topic starts to load.
+    pub(crate) fn restore(&mut self, slot: OwnerId, earlier: UnusedSince) {
+        self.by_slot.insert(slot, Inactivity { earlier, ..Inactivity::default() });
     }
 
     /// Counts a use that may be over before the topic settles.
@@ -121,6 +176,7 @@ impl IdleTracker {
             _ => return,
         };
         unused.topic = None;
+        unused.earlier.topic = None;
         unused.used.extend(subscription.cloned());
     }
 
@@ -152,7 +208,8 @@ impl Inactivity {
         // A region that returns gets the policy record, and deletes it only with a replica that a link has created.
         let awaits_region =
             self.is_retired && !topic.path.log.settings().remote_regions.iter().all(|region| core.is_region_up(region));
-        self.topic = (is_unused && !awaits_region).then(|| before.unwrap_or((now, last)));
+        let begin = || (self.earlier.topic.take().unwrap_or(now), last);
+        self.topic = (is_unused && !awaits_region).then(|| before.unwrap_or_else(begin));
         let is_unlinked =
             self.topic.is_some() && topic.path.replication.links.has_no_active_links(core, &topic.path.log);
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
@@ -161,12 +218,16 @@ impl Inactivity {
     fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
         let subs = &topic.path.subs;
         let used = std::mem::take(&mut self.used);
+        let earlier = std::mem::take(&mut self.earlier.subscriptions);
         if topic.path.log.expiry().is_none() {
             self.subscriptions = None;
             return;
         }
         let unseen = subs.by_id.keys().take(if self.subscriptions.is_none() { usize::MAX } else { 0 });
         let since = self.subscriptions.get_or_insert_default();
+        for (id, at) in earlier.iter().filter_map(|(name, at)| Some((*subs.by_name.get(name)?, *at))) {
+            since.set(id, Some(at));
+        }
         let used = used.iter().filter_map(|name| subs.by_name.get(name));
         used.clone().for_each(|id| since.set(*id, None));
         for id in unseen.chain(used).chain(changed) {
@@ -181,9 +242,7 @@ impl Inactivity {
     /// When the topic will have been unused for as long as its policy and its retention require.
     fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
         let (since, _) = self.topic?;
-        let policies = &topic.path.log.settings().policies;
-        let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
-        let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
+        let unused = period(&topic.path.log.settings().policies);
         let retained = if topic.path.log.chain().entries() > 0 {
             topic.path.log.settings().retention().time?
         } else {

@@ -7,7 +7,7 @@ use base::error_text::is_link_suspended;
 use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
 use link::link_number;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use topic::TopicEnv;
 use topic::any::AnyTopic;
 use topic::replication::links::send;
@@ -21,17 +21,21 @@ pub(crate) struct LinkRoutes {
     sending: BTreeMap<u64, OwnerId>,
     /// Region and its link number → the topic that receives.
     receiving: BTreeMap<(RegionName, u64), OwnerId>,
+    /// The topics that have had a link, so that closing any other one scans no routes.
+    linked: BTreeSet<OwnerId>,
 }
 
 impl LinkRoutes {
     /// Routes responses on this outgoing link to the topic.
     pub(crate) fn add_sender(&mut self, slot: OwnerId, number: u64) {
         self.sending.insert(number, slot);
+        self.linked.insert(slot);
     }
 
     /// Routes frames on this incoming link to the topic.
     pub(crate) fn add_receiver(&mut self, slot: OwnerId, from: RegionName, link: u64) {
         self.receiving.insert((from, link), slot);
+        self.linked.insert(slot);
     }
 
     /// The topic that sends on this attempt of a link.
@@ -51,8 +55,10 @@ impl LinkRoutes {
 
     /// Removes all routes of a closed topic.
     pub(crate) fn forget(&mut self, slot: OwnerId) {
-        self.sending.retain(|_, owner| *owner != slot);
-        self.receiving.retain(|_, owner| *owner != slot);
+        if self.linked.remove(&slot) {
+            self.sending.retain(|_, owner| *owner != slot);
+            self.receiving.retain(|_, owner| *owner != slot);
+        }
     }
 }
 

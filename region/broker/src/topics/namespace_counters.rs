@@ -28,6 +28,10 @@ impl NamespaceCounters {
         *sum
     }
 
+    pub(crate) fn of(&self, namespace: &NamespaceName) -> Counters {
+        self.by_namespace.get(namespace).copied().unwrap_or_default()
+    }
+
     /// Adds the final counters of an unloaded topic.
     pub(crate) fn end(&mut self, slot: OwnerId, topic: &TopicMetrics, core: &BrokerContext) {
         self.add(slot, topic);

@@ -80,6 +80,11 @@ impl AbandonedSubscriptions {
         self.checks.next()
     }
 
+    /// Whether a subscription of the topic may have to be deleted.
+    pub(super) fn has_any(&self, slot: OwnerId) -> bool {
+        self.since.range((slot, SubId(0))..).next().is_some_and(|((own, _), _)| *own == slot)
+    }
+
     /// Called after a topic has settled, before the idle tracker takes its list of changes.
     pub(super) fn observe(&mut self, topic: &Topic, now: Mono) {
         for id in &topic.path.subs.index.changed {

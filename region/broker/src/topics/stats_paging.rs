@@ -7,6 +7,8 @@
 //! **Out of scope**  A topic's own stats (`topic::stats`), requesting the next page (`admin`).
 
 use crate::topics::Topics;
+use crate::topics::evicted::Place;
+use crate::topics::evicted_metrics::{cursor_at, place_of};
 use api::admin_command::AdminReply;
 use api::stats::TopicMetrics;
 use base::{Domain, Mono, OwnerId, TenantName, TopicName};
@@ -51,13 +53,16 @@ impl Topics {
         AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }
     }
 
-    /// The metrics of the page that starts after `after`.
+    /// The metrics of the page that starts after `after`. The evicted topics follow the loaded ones.
     pub(crate) fn metrics_page(
         &mut self,
         tenant: Option<&TenantName>,
         after: Option<OwnerId>,
         env: &TopicEnv<'_>,
     ) -> AdminReply {
+        if let Some(place) = after.and_then(place_of) {
+            return self.evicted_page(tenant, place, env.core);
+        }
         let (slots, last) = match tenant {
             Some(tenant) => self.slots_of(tenant, after, env),
             None => self.slots_after(after, env.now.mono),
@@ -72,7 +77,8 @@ impl Topics {
                 list.push(one);
             }
         }
-        AdminReply::TopicMetrics { list, last }
+        let first_evicted = (self.evicted.len() > 0).then(|| cursor_at(Place::default()));
+        AdminReply::TopicMetrics { list, last: last.or(first_evicted) }
     }
 
     /// Like [`Self::slots_after`], for one tenant. A page may be empty.

@@ -49,7 +49,7 @@ impl Topics {
         }
         let all = &mut self.accountant.unloaded;
         let unloaded = all.get(&slot)?;
-        let update = unloaded.pending.next_update(&unloaded.summary).map(|update| (unloaded.name.clone(), update));
+        let update = unloaded.next_update().map(|update| (unloaded.name.clone(), update));
         if update.is_none() {
             all.remove(&slot);
         }
@@ -77,8 +77,11 @@ impl Topics {
             UpdateOutcome::Retry => true,
             UpdateOutcome::Written { .. } | UpdateOutcome::MarkConflict(_) => update.log_version.is_some(),
             // The update may predate the topic's last change to its log.
-            UpdateOutcome::Outdated => update.log_version != unloaded.summary.log_version,
+            UpdateOutcome::Outdated => update.log_version != unloaded.log.log_version,
         };
+        if matches!(outcome, UpdateOutcome::Written { .. }) && update.summary.is_some() {
+            unloaded.summary = None;
+        }
         if keep {
             unloaded.pending.apply_outcome(update, outcome);
             accountant.adopt_unloaded(slot, unloaded);

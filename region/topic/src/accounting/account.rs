@@ -68,6 +68,8 @@ pub struct Account {
     /// The version of the log's record with which an update was rejected.
     outdated_version: u64,
     work: Option<Box<AccountWork>>,
+    /// Set while the topic is being evicted. It is stored with the last mark.
+    pub(crate) summary: Option<Box<crate::summary::Summary>>,
 }
 
 /// State for catch-up and deletion, boxed because few topics need it at a time.
@@ -332,7 +334,7 @@ impl Account {
         self.is_current() && self.pending.next_update(&self.log_summary(passed, log)).is_some()
     }
 
-    fn is_counted(&self, log: &TopicLog) -> bool {
+    pub(crate) fn is_counted(&self, log: &TopicLog) -> bool {
         self.is_current()
             && self.write != WriteState::InFlight
             && !log.outflow().may_owe
@@ -376,9 +378,13 @@ impl Account {
         // An aborted topic may have missed the confirmation of its last entries.
         if self.is_current() && self.pending.position == log.chain().last_confirmed() && log.ledger().store().is_idle()
         {
-            let summary = self.durable_summary(log);
-            let pending = std::mem::take(&mut self.pending);
-            accountant.adopt_unloaded(log.slot(), UnloadedTopic { name: log.name().clone(), pending, summary });
+            let unloaded = UnloadedTopic {
+                name: log.name().clone(),
+                log: self.durable_summary(log),
+                summary: self.summary.clone().filter(|_| is_whole),
+                pending: std::mem::take(&mut self.pending),
+            };
+            accountant.adopt_unloaded(log.slot(), unloaded);
         }
     }
 

@@ -9,6 +9,7 @@
 //! **Out of scope**  Computing a topic's update (`mark`), collecting updates from topics (`flush`).
 
 use super::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcome};
+use crate::summary::Summary;
 use api::usage::Usage;
 use base::{Mono, NamespaceName, Now, OwnerId, TenantName, TopicName};
 use bytes::Bytes;
@@ -39,7 +40,19 @@ pub enum DirtyItem {
 pub struct UnloadedTopic {
     pub name: TopicName,
     pub pending: PendingUsage,
-    pub summary: LogSummary,
+    pub log: LogSummary,
+    /// Of an evicted topic, until it is stored.
+    pub summary: Option<Box<Summary>>,
+}
+
+impl UnloadedTopic {
+    /// `None` if the mark is up to date.
+    pub fn next_update(&self) -> Option<MarkUpdate> {
+        match &self.summary {
+            Some(summary) => Some(MarkUpdate { summary: Some(summary.clone()), ..self.pending.update(&self.log) }),
+            None => self.pending.next_update(&self.log),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -226,8 +239,7 @@ impl Accountant {
             compare.push(Compare::unchanged(keys::managed_ledger_key(topic), update.log_version));
             compare.push(Compare::unchanged(key.clone(), update.mark_version));
             writes.push(match update.log_version {
-                // Numbers always serialise.
-                Some(_) => Write::Put { key, value: serde_json::to_vec(&update.mark).unwrap_or_default().into() },
+                Some(_) => Write::Put { key, value: update.encode().into() },
                 None => Write::Delete { key },
             });
         }

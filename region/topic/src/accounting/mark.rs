@@ -4,6 +4,7 @@
 //! - I1  an update commits only while the log's record has the version that it was computed with: once another owner has opened
 //!   the log, the mark that it reads is final.
 
+use crate::summary::Summary;
 use api::usage::{Amount, Meter, Usage};
 use base::{LedgerId, Position};
 use managed::ManagedRecord;
@@ -27,6 +28,17 @@ pub struct UsageMark {
     /// A cursor ledger that is no longer written and is fully counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<LedgerId>,
+}
+
+/// A summary that takes more is not stored, because one transaction has the marks of hundreds of topics.
+const SUMMARY_BYTES_MAX: usize = 16 << 10;
+
+/// The stored form of the mark of an evicted topic.
+#[derive(Serialize)]
+struct MarkWithSummary<'a> {
+    #[serde(flatten)]
+    mark: &'a UsageMark,
+    summary: &'a Summary,
 }
 
 /// A usage mark and the traffic stored since.
@@ -64,6 +76,30 @@ pub struct MarkUpdate {
     pub mark_version: Option<u64>,
     /// I1
     pub log_version: Option<u64>,
+    /// Of a topic that has just been evicted.
+    pub summary: Option<Box<Summary>>,
+}
+
+impl MarkUpdate {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mark = &self.mark;
+        // Numbers and strings always serialise.
+        let with_summary = |summary: &Summary| serde_json::to_vec(&MarkWithSummary { mark, summary }).ok();
+        let whole = self.summary.as_deref().and_then(with_summary).filter(|bytes| bytes.len() <= SUMMARY_BYTES_MAX);
+        whole.or_else(|| serde_json::to_vec(mark).ok()).unwrap_or_default()
+    }
+}
+
+/// The summary in a stored mark, if it describes the log whose record has this version (`summary` I1).
+pub fn valid_summary(mark: &Versioned, log_version: u64) -> Option<Summary> {
+    #[derive(Deserialize)]
+    struct Stored {
+        summary: Option<Summary>,
+    }
+    if mark.version <= log_version {
+        return None;
+    }
+    serde_json::from_slice::<Stored>(&mark.value).ok()?.summary
 }
 
 /// The outcome of a [`MarkUpdate`].
@@ -132,6 +168,21 @@ impl Default for PendingUsage {
 impl PendingUsage {
     /// `None` if the mark is up to date.
     pub fn next_update(&self, summary: &LogSummary) -> Option<MarkUpdate> {
+        let update = self.update(summary);
+        let old = self.mark;
+        let has_changed = match self.version {
+            None => self.position != Position::EARLIEST,
+            Some(_) => {
+                // If cursors are written again, they go to a different ledger than the one in the mark.
+                let sealed = update.mark.sealed.or(old.sealed);
+                summary.log_version.is_none() || UsageMark { sealed, ..update.mark } != old
+            }
+        };
+        has_changed.then_some(update)
+    }
+
+    /// The update to the log's current state, which may change nothing.
+    pub fn update(&self, summary: &LogSummary) -> MarkUpdate {
         let old = self.mark;
         // Lost or restored cursors never reduce the totals.
         let is_behind = |new: &OutflowTotals| {
@@ -141,14 +192,6 @@ impl PendingUsage {
         let passed = summary.outflow.filter(|new| !is_behind(new)).unwrap_or(old.passed);
         let LogSummary { tail, stored, offloaded, sealed, .. } = *summary;
         let mark = UsageMark { position: self.position, tail, stored, offloaded, passed, sealed };
-        let has_changed = match self.version {
-            None => self.position != Position::EARLIEST,
-            // If cursors are written again, they go to a different ledger than the one in the mark.
-            Some(_) => summary.log_version.is_none() || UsageMark { sealed: mark.sealed.or(old.sealed), ..mark } != old,
-        };
-        if !has_changed {
-            return None;
-        }
         let before = if old.passed.series == passed.series { old.passed } else { OutflowTotals::default() };
         let mut usage = Usage::default();
         usage[Meter::In] = self.published;
@@ -159,7 +202,7 @@ impl PendingUsage {
         }
         usage[Meter::Stored] = mark.stored - old.stored;
         usage[Meter::Offloaded] = mark.offloaded - old.offloaded;
-        Some(MarkUpdate { mark, usage, mark_version: self.version, log_version: summary.log_version })
+        MarkUpdate { mark, usage, mark_version: self.version, log_version: summary.log_version, summary: None }
     }
 
     pub fn apply_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome) {

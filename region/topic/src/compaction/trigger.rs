@@ -82,6 +82,14 @@ impl Trigger {
         if at > now.mono { Due::Later(Some(at)) } else { due }
     }
 
+    /// When Kafka's configs require the next run, if the trigger waits for nothing else.
+    pub(super) fn awaited_ms(&self, log: &TopicLog, now: Now) -> Option<u64> {
+        match Cleanup::of(log, &self.arrivals, now.wall_ms).map(Cleanup::next) {
+            Some(Next::Wait(at_ms)) if log.compaction_cursor().is_none() => Some(at_ms),
+            _ => None,
+        }
+    }
+
     /// What the pending run does if it starts now. An error says when it may start.
     pub(super) fn plan(&self, log: &TopicLog, now: Now) -> Result<RunPlan, Mono> {
         match Cleanup::of(log, &self.arrivals, now.wall_ms) {

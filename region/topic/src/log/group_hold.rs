@@ -12,9 +12,10 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
+use crate::summary::Idle;
 use api::group::coordinator_topic;
 use api::group_admin::HoldMessage;
-use base::{Mono, Position, RegionId};
+use base::{Mono, Now, Position, RegionId};
 use context::outbox::TopicEvent;
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId, TrimHolder};
 use std::time::Duration;
@@ -23,6 +24,9 @@ use subscription::log_start::start_offset;
 /// The time between requests doubles from the first to the second while nothing changes.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(8);
+/// The same while the topic is evicted, when each request costs a load.
+const EVICTED_PAUSE_MS_MIN: u64 = 600_000;
+const EVICTED_PAUSE_MS_MAX: u64 = 86_400_000;
 const READ_BYTES: u64 = 1 << 20;
 
 /// What a topic knows of the groups that read it.
@@ -103,6 +107,17 @@ pub(crate) fn expire_up_to(last: Position, log: &mut TopicLog) {
 
 pub(crate) fn next_deadline(log: &TopicLog) -> Option<Mono> {
     log.kafka.hold()?.due
+}
+
+/// An evicted topic asks the less often the older its last record is. A group that reads the records loads the topic anyway.
+pub(crate) fn idle(log: &TopicLog, now: Now) -> Idle {
+    let Some(hold) = log.kafka.hold().filter(|hold| hold.asked.is_some()) else { return Idle::Forever };
+    if hold.slowest.is_none() || hold.request_id != 0 || hold.search.is_some() {
+        return Idle::No;
+    }
+    let newest_ms = log.chain().ledgers().filter_map(|ledger| ledger.closed_ms).max().unwrap_or(now.wall_ms);
+    let pause_ms = now.wall_ms.saturating_sub(newest_ms).clamp(EVICTED_PAUSE_MS_MIN, EVICTED_PAUSE_MS_MAX);
+    Idle::Until(now.wall_ms + pause_ms)
 }
 
 /// Sends a request if one is due. `is_watched`: a policy depends on the groups' backlog.

@@ -87,6 +87,11 @@ impl TopicLog {
         }
     }
 
+    /// Whether no component waits for a result, and the topic's record is stored.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.requesters.is_empty() && self.is_record_stored() && !self.is_saving_state()
+    }
+
     /// Forgets a completed request, and returns its requester.
     pub(crate) fn take_requester(&mut self, ticket: Ticket) -> Requester {
         let subscription = match ticket {

@@ -138,6 +138,10 @@ impl TopicLog {
         }
     }
 
+    pub(super) fn is_saving_state(&self) -> bool {
+        self.rare.saved_state.as_used().is_some_and(|saving| saving.sent.is_some() || saving.is_urgent)
+    }
+
     pub(super) fn awaits_save(&self, id: RequestId) -> bool {
         self.rare.saved_state.as_used().and_then(|saving| saving.sent.as_ref()).is_some_and(|sent| sent.id == id)
     }

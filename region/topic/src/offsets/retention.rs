@@ -14,6 +14,7 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::Completion;
 use crate::log::time_rule::TimeRule;
+use crate::summary::Idle;
 use base::{Mono, Position};
 use managed::TrimHolder;
 use std::time::Duration;
@@ -50,6 +51,14 @@ impl RetentionCheck {
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         self.ledger.as_ref()?.due
+    }
+
+    pub(super) fn idle(&self) -> Idle {
+        match &self.ledger {
+            None => Idle::Forever,
+            Some(ledger) if ledger.search.is_some() => Idle::No,
+            Some(ledger) => Idle::Until(ledger.start_ms.saturating_add(self.rule.retention_ms)),
+        }
     }
 
     /// Searches or releases at most one ledger.

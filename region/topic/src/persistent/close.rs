@@ -29,6 +29,7 @@ impl Topic {
         if self.path.log.is_gone() {
             return;
         }
+        self.account.summary = None;
         self.path.publishing.handle_adds_unknown(&mut self.path.log, env);
         self.clients.disconnect_all(&mut self.path, env);
         self.path.replication.links.stop(&reason, env.out);

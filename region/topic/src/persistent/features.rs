@@ -165,10 +165,6 @@ impl Topic {
         let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
         let transactions = earliest(transactions, self.path.log.save_deadline());
         let groups = earliest(self.groups.next_deadline(), self.legacy_groups.next_deadline());
-        let groups = earliest(
-            earliest(groups, group_hold::next_deadline(&self.path.log)),
-            self.offsets.next_deadline(&self.path.log),
-        );
         earliest(
             earliest(transactions, earliest(self.offset_sync.next_deadline(), self.mirror.next_deadline())),
             earliest(self.delayed.next_deadline(), groups),

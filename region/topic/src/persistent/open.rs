@@ -65,6 +65,8 @@ impl Topic {
             admin: Admin::default(),
             loading: None,
             has_spare_capacity: false,
+            is_listed_for_eviction: false,
+            expected: None,
         }
     }
 
@@ -192,6 +194,7 @@ impl Topic {
         self.account.open_account(&mut self.path.log, env);
         self.path.publishing.queue = PublishQueue::after(self.path.log.state().next_index, self.path.log.state().last);
         self.path.subs = load.subs;
+        self.check_summary();
         self.path.replication.links.recover(&mut self.path.log, env.now);
         if load.options != self.path.log.settings().subscription_options() {
             self.path.subs.apply_subscription_options(&mut self.path.log, env);

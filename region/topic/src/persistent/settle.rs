@@ -8,9 +8,9 @@
 use crate::admin::TrimHolders;
 use crate::call::takeover::ConnSet;
 use crate::data_path::DataPath;
-use crate::log::Phase;
 use crate::log::replay::Opening;
 use crate::log::requests::Completion;
+use crate::log::{Phase, group_hold};
 use crate::stats::missing_data::report_missing_data;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
@@ -213,7 +213,7 @@ impl Topic {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        let DataPath { log, subs, replication, publishing } = &self.path;
+        let log = &self.path.log;
         match log.phase() {
             Phase::Gone { .. } | Phase::Opening(Opening::Record { .. }) => return None,
             Phase::Opening(Opening::Subscriptions { due }) => {
@@ -227,15 +227,25 @@ impl Topic {
         let deadlines = [
             log.ledger().next_deadline(),
             log.dedup_expiry(),
+            self.backlog.next_deadline(),
+            self.compaction.next_deadline(),
+            self.offsets.next_deadline(log),
+            group_hold::next_deadline(log),
+        ];
+        deadlines.into_iter().fold(self.work_deadline(), earliest)
+    }
+
+    /// The deadline of the work that keeps a ready topic loaded. The others follow from its policies, and outlast an eviction.
+    pub(super) fn work_deadline(&self) -> Option<Mono> {
+        let DataPath { log, subs, replication, publishing } = &self.path;
+        let deadlines = [
             subs.index.next_deadline(),
             publishing.queue.next_deadline(),
             replication.links.next_deadline(),
             replication.copies.next_deadline(),
             replication.replicated.drain_deadline(subs),
             replication.replicated.next_deadline(&log.state().origin_index, &subs.active),
-            self.backlog.next_deadline(),
             self.checkpointing.next_deadline(),
-            self.compaction.next_deadline(),
             self.account.next_deadline(),
             self.admin.next_deadline(),
             self.stats_requests.next_deadline(),

@@ -11,18 +11,19 @@ use crate::compaction::Compaction;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
-use crate::stats::job::{Collected, StatsJob};
+use crate::stats::job::{Collected, StatsJob, sub_stats};
 use crate::stats::subscription_lag::{Backlog, EntrySummary, HOLES_MAX, Summaries};
 use crate::stats::{cursor_internals, internal_stats, stats_with};
 use api::admin_command::{AdminReply, FailureKind};
 use api::client::Durability;
 use api::io::AdminId;
-use api::stats::{BacklogAgeScope, TopicStats};
+use api::stats::{BacklogAgeScope, SubscriptionLag, TopicStats};
 use base::lazy_box::LazyBox;
-use base::{Mono, Position, untouched};
+use base::{Mono, Now, Position, untouched};
 use managed::{Read, ReadId};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
+use subscription::Subscription;
 
 const AGE_TIMEOUT: Duration = Duration::from_millis(500);
 const PER_SUBSCRIPTION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -104,6 +105,27 @@ impl StatsRequests {
                 }
             }
         }
+    }
+
+    /// The lag of each subscription, as far as the entries that the last request for lags has read show it.
+    pub(crate) fn known_lags<'a>(
+        &'a self,
+        path: &'a DataPath,
+        now: Now,
+    ) -> impl Iterator<Item = (&'a Subscription, SubscriptionLag)> {
+        let log = &path.log;
+        let mut holes_left = HOLES_MAX;
+        path.subs.by_id.values().map(move |sub| {
+            let counted = sub_stats(sub, log, now).backlog;
+            let lag = match log.ledger().cursor(sub.cursor()).filter(|_| sub.backlog(log.ledger()) > 0) {
+                Some(cursor) => {
+                    let backlog = Backlog::of(sub, cursor, log, &mut holes_left);
+                    backlog.lag(&counted, &self.pending.cached_for_lag, now.wall_ms)
+                }
+                None => SubscriptionLag { messages: counted.msg_backlog_no_delayed, since_ms: None },
+            };
+            (sub, lag)
+        })
     }
 
     /// Fails the queued requests because the topic has ended.

@@ -34,6 +34,7 @@ pub struct ResourcesConfig {
     pub memory_limit_bytes: Option<u64>,
     pub entry_cache_bytes: Option<u64>,
     pub topic_cache_bytes: Option<u64>,
+    pub idle_topic_bytes: Option<u64>,
     pub block_cache_bytes: Option<u64>,
     pub publish_buffer_bytes: Option<u64>,
     pub connections_max: u64,
@@ -50,6 +51,7 @@ impl Default for ResourcesConfig {
             memory_limit_bytes: None,
             entry_cache_bytes: None,
             topic_cache_bytes: None,
+            idle_topic_bytes: None,
             block_cache_bytes: None,
             publish_buffer_bytes: None,
             connections_max: 50_000,
@@ -72,6 +74,8 @@ pub struct Resources {
     pub entry_cache_bytes: u64,
     /// The part of the entry cache that one topic may use.
     pub topic_cache_bytes: u64,
+    /// Loaded topics without clients.
+    pub idle_topic_bytes: u64,
     pub block_cache_bytes: u64,
     pub log_extent_bytes: u64,
     pub publish_buffer_bytes: u64,
@@ -95,6 +99,7 @@ impl Resources {
             pending_bytes_max: self.publish_buffer_bytes / self.shards as u64,
             cache_bytes_max: self.entry_cache_bytes / self.shards as u64,
             topic_cache_bytes: self.topic_cache_bytes,
+            idle_topic_bytes_max: self.idle_topic_bytes / self.shards as u64,
             cached_lag_bytes_max: self.cached_lag_bytes_max,
             connections_max: self.connections_max,
             ..options
@@ -142,7 +147,7 @@ impl Resources {
     }
 
     /// Each memory budget, by its label in the metrics.
-    pub fn budgets(&self) -> [(&'static str, u64); 7] {
+    pub fn budgets(&self) -> [(&'static str, u64); 8] {
         [
             ("entry_cache", self.entry_cache_bytes),
             ("block_cache", self.block_cache_bytes),
@@ -151,6 +156,7 @@ impl Resources {
             ("dispatch_buffer", self.dispatch_buffer_bytes),
             ("key_index", self.key_index_bytes),
             ("log_extents", self.log_extent_bytes),
+            ("idle_topics", self.idle_topic_bytes),
         ]
     }
 }
@@ -198,6 +204,7 @@ impl ServerConfig {
             memory_limit_bytes: limit,
             entry_cache_bytes,
             topic_cache_bytes: given.topic_cache_bytes.unwrap_or(topic_cache).min(entry_cache_bytes / shards as u64),
+            idle_topic_bytes: given.idle_topic_bytes.unwrap_or(limit / 8),
             needed_cache_bytes,
             cached_lag_bytes_max: given.topic_cache_bytes.map_or(spare_cache / 4, |_| 0),
             log_extent_bytes: limit / 32,

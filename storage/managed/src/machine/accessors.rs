@@ -10,6 +10,20 @@ impl ManagedLedger {
         matches!(self.phase, Phase::Open)
     }
 
+    /// Whether no ledger takes entries and no request is pending. Without an input, nothing then changes before the next deadline,
+    /// and the next owner would compute the same deadline.
+    pub fn is_idle(&self) -> bool {
+        self.is_open()
+            && self.appender.is_idle()
+            && self.cursors.log.is_idle()
+            && self.store.is_idle()
+            && self.trimmer.is_idle()
+            && self.deletions.len() == 0
+            && self.read_path.next_deadline().is_none()
+            && self.attachments.as_ref().is_none_or(|attachments| attachments.is_idle())
+            && self.offloading.as_ref().is_none_or(|offloading| offloading.is_idle())
+    }
+
     pub fn options(&self) -> &ManagedOptions {
         &self.cx.options
     }

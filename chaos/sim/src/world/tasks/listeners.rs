@@ -11,7 +11,7 @@ use base::NodeId;
 use std::rc::Rc;
 
 pub(super) fn accept(world: &mut World, stream: &SharedStream) {
-    let is_accepted = start_task(world, stream).is_some();
+    let is_accepted = !crate::world::eviction::are_clients_cut_off(world) && start_task(world, stream).is_some();
     let mut stream = stream.borrow_mut();
     stream.is_accepted = Some(is_accepted);
     stream.window = 4096 << world.tasks.rng.below(7);

@@ -5,7 +5,7 @@ use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use crate::metrics::snapshot::MetricsSnapshot;
 use crate::monitoring::collect;
-use api::stats::TopicMetrics;
+use api::stats::{MetricsSource, TopicMetrics};
 use base::Now;
 use membership::BundleId;
 use serde::Serialize;
@@ -44,7 +44,7 @@ pub(crate) fn load_report(_context: &Context<'_>, _call: Call) -> Next {
 }
 
 fn add(context: &Context<'_>, loads: &mut Loads, topics: Vec<TopicMetrics>) {
-    for topic in topics {
+    for topic in topics.into_iter().filter(|topic| topic.source == MetricsSource::Loaded) {
         let Some(policies) = context.directory().namespace(topic.name.namespace()) else { continue };
         let bundle = (topic.name.namespace().clone(), policies.bundles.range_of(&topic.name));
         for load in [&mut loads.all, loads.bundles.entry(bundle).or_default()] {

@@ -133,6 +133,7 @@ fn a_change_reaches_many_topics_in_steps_and_a_requested_one_at_once() {
 fn many_topics_are_loaded_a_few_at_a_time() {
     let mut broker = many(3 * OPENING_MAX);
     broker.restart();
+    broker.advance(60 * SECOND); // The sweep finds no summaries.
     broker.set_policies(ttl);
     broker.hold_meta = true;
     broker.advance(5 * SECOND);

@@ -77,6 +77,7 @@ fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
         throttle_queue_bytes: 1,
         dispatch_buffer_bytes: 1,
         key_index_bytes: 1,
+        idle_topic_bytes: u64::MAX,
         is_exhausted: true,
     };
     budgets.apply(&mut fixture.broker);

@@ -28,6 +28,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Recent and read-ahead entries of all topics, divided among the shards.
     /// [default: 64 MiB per core or shard, from 1/16 to 1/8 of the limit]
     "resources" "entry_cache_bytes" "" (size config.resources.entry_cache_bytes)
+    /// Loaded topics that have no client, divided among the shards. Beyond this, they are
+    /// [evicted](docs/reference/limits.md#many-topics). [default: 1/8 of the limit]
+    "resources" "idle_topic_bytes" "" (size config.resources.idle_topic_bytes)
     /// Recent entries of one topic. [default: 16 to 64 MiB, at most half of a shard's cache; more for lagging consumers]
     "resources" "topic_cache_bytes" "" (size config.resources.topic_cache_bytes)
     /// Blocks read from the message log, divided among its directories.

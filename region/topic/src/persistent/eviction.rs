@@ -1,0 +1,159 @@
+//! Evicting a topic that has no clients: it finishes its work, is described by a [`Summary`], and closes (ADR 0070).
+//!
+//! **Invariants**
+//! - I1  a topic is evicted only if it would do nothing before the time in its summary.
+//! - I2  a valid summary agrees with what the next load finds, unless data was lost meanwhile.
+//!
+//! **Out of scope**  Which topics are evicted, and when they are loaded again (`broker::topics::eviction`).
+//!
+//! **Tests**  `region/broker/src/topic_tests/eviction.rs`; `chaos/sim` checks I2 at every load.
+
+use crate::data_path::DataPath;
+use crate::log::group_hold;
+use crate::stats::job::StatsJob;
+use crate::summary::{Idle, SUBSCRIPTIONS_MAX, SubscriptionSummary, Summary};
+use crate::{Topic, TopicEnv, offsets};
+use api::io::AdminId;
+use api::stats::BacklogAgeScope;
+use std::num::NonZeroU64;
+
+/// A topic that has work within this time stays loaded for it.
+const IDLE_MS_MIN: u64 = 15_000;
+
+impl Topic {
+    /// Whether it has no clients, and is of a kind that can be evicted. This runs after every input.
+    pub fn is_evictable(&self) -> bool {
+        let DataPath { log, subs, publishing, .. } = &self.path;
+        publishing.producers.is_empty()
+            && subs.index.consumers() == 0
+            && publishing.producers.waiting() == 0
+            && log.is_ready()
+            && !publishing.queue.is_closing()
+            && subs.by_id.len() <= SUBSCRIPTIONS_MAX
+            && log.settings().remote_regions.is_empty()
+            && log.copy_role().is_none()
+            && !self.coordinator.is_hosted()
+            && !log.name().is_system()
+    }
+
+    /// Reads the oldest message of each backlog, for the lags in the summary.
+    pub fn read_lags(&mut self, env: &mut TopicEnv<'_>) {
+        let DataPath { log, subs, .. } = &self.path;
+        if subs.by_id.values().any(|sub| sub.backlog(log.ledger()) > 0) {
+            let job = StatsJob::stats(AdminId(0), Some(BacklogAgeScope::Lag));
+            self.stats_requests.start(job, &mut self.path, &self.compaction, env);
+        }
+    }
+
+    /// Starts the work that a loaded topic postpones. Retention counts from the end of a ledger, so that ends too.
+    pub fn prepare_eviction(&mut self, env: &mut TopicEnv<'_>) {
+        self.path.log.roll_over(env.now);
+        self.checkpointing.checkpoint_unsaved(&mut self.path, env);
+        if !self.account.is_counted(&self.path.log) {
+            self.account.request_flush();
+        }
+    }
+
+    /// `None` while the topic has work (I1). It must be settled and [evictable](Self::is_evictable).
+    pub fn summarize(&self, env: &mut TopicEnv<'_>) -> Option<Summary> {
+        let due_ms = match self.idle(env) {
+            Idle::Forever => None,
+            Idle::Until(due_ms) if due_ms >= env.now.wall_ms + IDLE_MS_MIN => NonZeroU64::new(due_ms),
+            Idle::Until(_) | Idle::No => return None,
+        };
+        let DataPath { log, subs, .. } = &self.path;
+        let storage = crate::stats::storage_stats(log, subs);
+        let bounds = offsets::durable_bounds(log);
+        Some(Summary {
+            due_ms,
+            rules: env.settings.rules_for(log.settings(), env.core),
+            is_unused: self.is_unused(),
+            has_dense_offsets: offsets::are_dense(log),
+            start_offset: bounds.start,
+            end_offset: bounds.end,
+            storage_bytes: storage.storage_size,
+            offloaded_bytes: storage.offloaded_storage_size,
+            backlog_bytes: storage.backlog_size,
+            subscriptions: self.summarize_subscriptions(env),
+        })
+    }
+
+    /// Closes the topic. If that succeeds, the summary is stored with its usage, and [`Self::take_summary`] returns it.
+    pub fn evict(&mut self, summary: Summary, env: &mut TopicEnv<'_>) {
+        env.debug(self.path.log.name(), format_args!("topic is evicted"));
+        self.account.summary = Some(Box::new(summary));
+        self.begin_close(env);
+    }
+
+    /// The summary of a topic that is gone.
+    pub fn take_summary(&mut self) -> Option<Summary> {
+        self.account.summary.take().map(|summary| *summary)
+    }
+
+    /// Called when the topic has been loaded, before it serves a request (I2).
+    pub(super) fn check_summary(&mut self) {
+        let Some(summary) = self.expected.take() else { return };
+        let DataPath { log, subs, .. } = &self.path;
+        if !cfg!(debug_assertions) || log.was_truncated() || !log.ledger().store().record().losses().is_empty() {
+            return;
+        }
+        let name = log.name();
+        assert_eq!(summary.end_offset, log.state().next_index, "eviction I2: the end of {name}");
+        assert_eq!(summary.subscriptions.len(), subs.by_id.len(), "eviction I2: the subscriptions of {name}");
+        for sub in &summary.subscriptions {
+            let found = subs.by_name.get(&sub.name).and_then(|id| subs.by_id.get(id));
+            let entries = found.map(|found| found.backlog(log.ledger()));
+            assert_eq!(Some(sub.entries), entries, "eviction I2: the backlog of {} in {name}", sub.name);
+        }
+    }
+
+    fn idle(&self, env: &TopicEnv<'_>) -> Idle {
+        let DataPath { log, subs, .. } = &self.path;
+        if self.has_pending_work(env) {
+            return Idle::No;
+        }
+        // The expiry of producers' sequence numbers only frees memory, and needs no load.
+        let components = [
+            Idle::until(log.ledger().next_deadline(), env.now),
+            self.backlog.idle(log, subs, env),
+            self.compaction.idle(log, env.now),
+            self.offsets.idle(),
+            group_hold::idle(log, env.now),
+        ];
+        components.into_iter().min().unwrap_or(Idle::Forever)
+    }
+
+    fn has_pending_work(&self, env: &TopicEnv<'_>) -> bool {
+        let DataPath { log, subs, publishing, .. } = &self.path;
+        let has_requests = !self.clients.waiters.is_empty()
+            || !self.admin.is_idle()
+            || !subs.creating.is_empty()
+            || !subs.searches.is_empty()
+            || !publishing.unconfirmed.is_empty()
+            || publishing.queue.unanswered() > 0;
+        let has_writes = !log.ledger().is_idle() || !log.is_idle() || !self.account.is_counted(log);
+        let has_transactions = log.txns().open().len() > 0 || !log.txns().is_settled();
+        // Only the loaded topic knows of these, or reports them.
+        let has_volatile_state = subs.index.has_volatile()
+            || log.delays().as_used().is_some_and(|delays| delays.is_loading() || !delays.held().is_empty())
+            || log.was_truncated()
+            || !log.tail_state().held.is_empty();
+        has_requests
+            || has_writes
+            || has_transactions
+            || has_volatile_state
+            || self.work_deadline().is_some()
+            || context::offload_rules::has_work(env.core, log.ledger().store().record())
+    }
+
+    fn summarize_subscriptions(&self, env: &TopicEnv<'_>) -> Box<[SubscriptionSummary]> {
+        let lags = self.stats_requests.known_lags(&self.path, env.now);
+        let summaries = lags.map(|(sub, lag)| SubscriptionSummary {
+            name: sub.name().clone(),
+            entries: sub.backlog(self.path.log.ledger()),
+            messages: lag.messages,
+            since_ms: lag.since_ms.and_then(NonZeroU64::new),
+        });
+        summaries.collect()
+    }
+}

@@ -1,0 +1,177 @@
+//! The summary of an evicted topic: what metrics, lags and retention need to know while the topic is not loaded (ADR 0070).
+//!
+//! It is stored in the topic's usage mark. Older versions ignore it, and drop it when they write the mark.
+//!
+//! **Invariants**
+//! - I1  a stored summary is valid only while its mark is newer than the log's record. Whoever opens the log writes that record.
+//!
+//! **Tests**  `region/broker/src/topic_tests/eviction.rs`.
+
+use api::admin_command::{AdminReply, TopicOp};
+use api::group_admin::{KafkaOp, KafkaReply};
+use api::stats::{
+    BacklogAgeScope, MetricsSource, SubscriptionBacklog, SubscriptionLag, SubscriptionMetrics, SubscriptionStats,
+    SubscriptionTraffic, TopicMetrics, TopicStats, TopicStorage, TopicTraffic,
+};
+use base::{Mono, Now, SubscriptionName, TopicName};
+use serde::{Deserialize, Serialize};
+use std::num::NonZeroU64;
+
+/// A topic with more subscriptions stays loaded, so that summaries are small.
+pub(crate) const SUBSCRIPTIONS_MAX: usize = 1_000;
+
+/// Until when a component of a topic has nothing to do if it gets no input. The least value is that of the topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Idle {
+    /// It has work that an eviction would interrupt, or a deadline that the next load would not set again.
+    No,
+    /// Unix milliseconds.
+    Until(u64),
+    Forever,
+}
+
+impl Idle {
+    /// For a deadline that follows from stored times.
+    pub(crate) fn until(deadline: Option<Mono>, now: Now) -> Self {
+        deadline.map_or(Self::Forever, |at| Self::Until(wall_ms_at(at, now)))
+    }
+
+    pub(crate) fn unless(is_busy: bool) -> Self {
+        if is_busy { Self::No } else { Self::Forever }
+    }
+}
+
+/// The wall time at which the monotonic clock reaches `at`, rounded up.
+pub fn wall_ms_at(at: Mono, now: Now) -> u64 {
+    let wait_ms = at.since(now.mono).as_nanos().div_ceil(1_000_000);
+    now.wall_ms.saturating_add(u64::try_from(wait_ms).unwrap_or(u64::MAX))
+}
+
+/// An evicted topic. The short field names are those of the stored form, which a region has millions of.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Summary {
+    /// When the topic must be loaded again for its policies, in Unix milliseconds.
+    #[serde(rename = "due", default, skip_serializing_if = "Option::is_none")]
+    pub due_ms: Option<NonZeroU64>,
+    /// The digest of the settings from which that time follows (`SharedSettings::rules_of`).
+    pub rules: u32,
+    /// The policy for inactive topics counts it as unused.
+    #[serde(rename = "unused", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unused: bool,
+    /// Kafka's offsets have no gap, so the bounds describe them.
+    #[serde(rename = "dense")]
+    pub has_dense_offsets: bool,
+    #[serde(rename = "start")]
+    pub start_offset: u64,
+    #[serde(rename = "end")]
+    pub end_offset: u64,
+    #[serde(rename = "size")]
+    pub storage_bytes: u64,
+    #[serde(rename = "offloaded", default, skip_serializing_if = "is_zero")]
+    pub offloaded_bytes: u64,
+    #[serde(rename = "backlog", default, skip_serializing_if = "is_zero")]
+    pub backlog_bytes: u64,
+    #[serde(rename = "subs")]
+    pub subscriptions: Box<[SubscriptionSummary]>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SubscriptionSummary {
+    pub name: SubscriptionName,
+    /// Unacknowledged entries.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub entries: u64,
+    /// Unacknowledged messages.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub messages: u64,
+    /// Since when the oldest of them waits, in Unix milliseconds; `None` without one, or if it could not be read.
+    #[serde(rename = "since", default, skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<NonZeroU64>,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+impl Summary {
+    /// The unacknowledged entries of all subscriptions.
+    pub fn backlog(&self) -> u64 {
+        self.subscriptions.iter().map(|sub| sub.entries).sum()
+    }
+
+    /// The bytes that it has on the heap.
+    pub fn heap_bytes(&self) -> usize {
+        /// The counters of a shared string, and the allocator's rounding.
+        const NAME_BYTES: usize = 24;
+        let of_subscription =
+            |sub: &SubscriptionSummary| size_of::<SubscriptionSummary>() + NAME_BYTES + sub.name.as_str().len();
+        self.subscriptions.iter().map(of_subscription).sum()
+    }
+
+    pub fn metrics(&self, name: TopicName) -> TopicMetrics {
+        let of_subscription = |sub: &SubscriptionSummary| SubscriptionMetrics {
+            backlog: sub.backlog(),
+            ..SubscriptionMetrics::new(sub.name.clone(), SubscriptionTraffic::default())
+        };
+        TopicMetrics {
+            source: MetricsSource::Summary,
+            storage: self.storage(),
+            subscriptions: self.subscriptions.iter().map(of_subscription).collect(),
+            ..TopicMetrics::new(name, TopicTraffic::default())
+        }
+    }
+
+    /// Whether surveys of groups send this operation to every topic. It changes nothing, and does not count as use.
+    pub fn is_survey(op: &TopicOp) -> bool {
+        match op {
+            TopicOp::DatedStats(scope) => *scope == BacklogAgeScope::Lag,
+            TopicOp::Kafka(op) => matches!(**op, KafkaOp::Offsets { time_ms: None }),
+            _ => false,
+        }
+    }
+
+    /// The reply to an operation that does not need the topic itself.
+    pub fn reply_to(&self, op: &TopicOp) -> Option<AdminReply> {
+        match op {
+            TopicOp::Unload => Some(AdminReply::Done),
+            TopicOp::DatedStats(_) if Self::is_survey(op) => self.lags(),
+            TopicOp::Kafka(_) if Self::is_survey(op) && self.has_dense_offsets => {
+                let start = self.start_offset;
+                let end = self.end_offset;
+                Some(AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time: None, skipped: Vec::new() }))
+            }
+            _ => None,
+        }
+    }
+
+    /// `None` if the age of a backlog is unknown.
+    fn lags(&self) -> Option<AdminReply> {
+        let mut stats = TopicStats { storage: self.storage(), ..TopicStats::default() };
+        for sub in &self.subscriptions {
+            if sub.entries > 0 && sub.since_ms.is_none() {
+                return None;
+            }
+            let lag = Some(SubscriptionLag { messages: sub.messages, since_ms: sub.since_ms.map(NonZeroU64::get) });
+            let backlog = sub.backlog();
+            let own = SubscriptionStats { backlog, lag, is_durable: true, durable: true, ..Default::default() };
+            stats.subscriptions.insert(sub.name.to_string(), own);
+        }
+        Some(AdminReply::Stats(Box::new(stats)))
+    }
+
+    fn storage(&self) -> TopicStorage {
+        TopicStorage {
+            storage_size: self.storage_bytes,
+            backlog_size: self.backlog_bytes,
+            offloaded_storage_size: self.offloaded_bytes,
+            oldest_backlog_message_age_seconds: -1,
+            ..TopicStorage::default()
+        }
+    }
+}
+
+impl SubscriptionSummary {
+    fn backlog(&self) -> SubscriptionBacklog {
+        SubscriptionBacklog { msg_backlog: self.entries, msg_backlog_no_delayed: self.entries, ..Default::default() }
+    }
+}
