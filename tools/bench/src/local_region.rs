@@ -34,6 +34,8 @@ pub(super) struct LocalRegion {
     /// The same for the admin API.
     admin_addresses: Vec<String>,
     timeout: Duration,
+    /// Further flags, from the next launch on.
+    pub(super) flags: Vec<String>,
 }
 
 impl LocalRegion {
@@ -67,6 +69,7 @@ impl LocalRegion {
             addresses: Vec::new(),
             admin_addresses: Vec::new(),
             timeout: harness.timeout,
+            flags: Vec::new(),
         };
         region.configure()?;
         region.launch()?;
@@ -86,6 +89,7 @@ impl LocalRegion {
         for node_dir in &self.node_dirs {
             let mut command = Command::new(&self.binary);
             command.args(["server", "--stop-with-stdin", "--config"]).arg(node_dir.join("node.toml"));
+            command.args(&self.flags);
             self.nodes.push(Child::launch(&mut command, node_dir)?);
         }
         for node in &self.nodes {

@@ -9,17 +9,19 @@ use super::sides::Target;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Client, Connection, Producer};
+use client::pulsar::{Client, Connection, Producer, Receipt};
 use futures_util::{StreamExt, stream};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use wire::pulsar::{CommandProducer, ServerError};
+use wire::payload::build_body;
+use wire::pulsar::{CommandProducer, CommandSend, MessageMetadata, ServerError};
 
 /// Maximum lookup rounds; each extra round is caused by a bundle move.
 const ROUNDS_MAX: u32 = 100;
+const MESSAGE_BYTES: usize = 100;
 
 /// What to create.
 #[derive(Clone, Copy, Debug)]
@@ -55,7 +57,8 @@ struct Responses {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Producers {
     KeepOpen,
-    Close,
+    /// It publishes one message, and closes.
+    PublishOnce,
 }
 
 /// `meridian bench topics`. Each run is compared with small raw fsyncs on the same disk, just before and after it.
@@ -93,8 +96,9 @@ pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
     emit_report(&lines.join("\n"), &args.common, &json!({ "scenario": "topics", "legs": runs }))
 }
 
-/// Creates topics with one subscription each on a single-node region, and leaves them without clients.
-pub(super) async fn create_subscribed(
+/// Publishes one message to each of these topics of a single-node region, and leaves them without clients. A new topic gets the
+/// subscription. Returns the times from the request for a producer to its receipt.
+pub(super) async fn publish_once(
     target: &Target,
     topics: Vec<String>,
     in_flight: usize,
@@ -102,7 +106,7 @@ pub(super) async fn create_subscribed(
 ) -> Result<Latencies, Failure> {
     let failed = |error| target.failed("while topics were created", error);
     let connection = target.client().connect().await.map_err(failed)?;
-    let created = create_at(connection, topics, in_flight, Some(subscription.to_owned()), Producers::Close).await;
+    let created = create_at(connection, topics, in_flight, Some(subscription.to_owned()), Producers::PublishOnce).await;
     let Responses { latencies, moved, .. } = created.map_err(failed)?;
     match moved.first() {
         None => Ok(latencies),
@@ -195,7 +199,11 @@ async fn create_at(
         let initial_subscription_name = subscription.clone();
         let command = CommandProducer { topic: topic.clone(), initial_subscription_name, ..Default::default() };
         let sent = clock::now();
-        (topic, Producer::create(&connection, command).await, sent.elapsed())
+        let producer = match Producer::create(&connection, command).await {
+            Ok(producer) if producers == Producers::PublishOnce => publish_one(producer).await,
+            created => created,
+        };
+        (topic, producer, sent.elapsed())
     };
     let mut responses = stream::iter(topics).map(create).buffer_unordered(in_flight);
     let mut latencies = Latencies::default();
@@ -212,4 +220,12 @@ async fn create_at(
         }
     }
     Ok(Responses { latencies, moved, open })
+}
+
+async fn publish_one(producer: Producer) -> Result<Producer, ClientError> {
+    let producer_name = producer.name().to_owned();
+    let metadata = MessageMetadata { producer_name, publish_time: clock::wall_ms(), ..MessageMetadata::default() };
+    let receipt = producer.send_body(CommandSend::default(), build_body(&metadata, &[0; MESSAGE_BYTES]));
+    Receipt::all(vec![receipt]).await?;
+    Ok(producer)
 }
