@@ -4,12 +4,18 @@ import json
 import sys
 import urllib.request
 
-from kafka.failover import KafkaCluster
+from cluster import Cluster
 from kafka.kafka_clients import Clients, run_checks, take, values
-from region import run, until
+from region import free_ports, run, until
 
 TOPICS = 40
 MESSAGES = 3
+
+
+class KafkaCluster(Cluster):
+    def config(self, index, ports, founders=None, join=None):
+        ports["kafka"] = free_ports(1)[0]
+        return super().config(index, ports, founders, join).replace("[server]\n", f"[server]\nkafka_port = {ports['kafka']}\n")
 
 
 def of_node(node, name, label=""):
@@ -64,7 +70,7 @@ def backlogs_show_and_are_delivered_after_kills(cluster):
     url = f"http://127.0.0.1:{cluster.any().ports['http']}"
     code, out, err = run("group", "list", "--namespace", "public/kept", "--admin-url", url, "-o", "json")
     assert code == 0, err
-    groups = json.loads(out)["groups"]
+    groups = json.loads(out)
     assert [(group["lag"], group["lagSeconds"] is not None) for group in groups] == [(MESSAGES, True)] * TOPICS, out
     victim.start()
 
@@ -88,14 +94,15 @@ def a_new_policy_reaches_evicted_topics(cluster):
 
 
 def a_kafka_group_continues_in_an_evicted_topic(cluster):
-    before = evicted(cluster)
     kafka = Clients(*(node.ports["kafka"] for node in cluster.nodes))
     kafka.create("clicks", 1)
-    kafka.send("clicks", [{"value": value} for value in values(10)], {"enable.idempotence": True})
+    kafka.send("clicks", values(10), {"enable.idempotence": True})
     with kafka.consumer("g") as consumer:
         consumer.subscribe(["clicks"])
         consumer.commit(take(consumer, 4)[3], asynchronous=False)
-    until("the topic is evicted", lambda: evicted(cluster) == before + 1, 60)
+    # A scrape would load the topic, to read the age of the group's oldest record.
+    loaded = "/admin/v2/broker-stats/bookieops"
+    until("the topic is evicted", lambda: all("clicks" not in str(node.http("GET", loaded)) for node in cluster.nodes), 60)
     assert total(cluster, "meridian_group_lag_messages", 'group="g"') == 6
 
     assert kafka.send("clicks", [{"value": b"more"}], {"enable.idempotence": True}) == [10]

@@ -163,6 +163,19 @@ fn a_consumer_continues_where_it_was() {
 }
 
 #[test]
+fn a_topic_is_evicted_again_after_a_reader_has_left() {
+    let mut broker = evicted(0, |_| ());
+    broker.connect(2);
+    let reader = CommandSubscribe { durable: Some(false), subscription: "r".into(), ..earliest(2, SubType::Exclusive) };
+    broker.subscribe(2, reader);
+    broker.flow(2, 100);
+    assert_eq!(broker.take_bodies(2).len(), 5);
+    broker.close(2);
+    broker.advance(2 * MINUTE);
+    assert!(is_evicted(&broker));
+}
+
+#[test]
 fn a_request_during_any_step_of_an_eviction_succeeds() {
     for steps in 0..200 {
         let mut broker = with_budget(0, |_| ());

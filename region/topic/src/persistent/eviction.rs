@@ -48,6 +48,7 @@ impl Topic {
     /// Starts the work that a loaded topic postpones. Retention counts from the end of a ledger, so that ends too.
     pub fn prepare_eviction(&mut self, env: &mut TopicEnv<'_>) {
         self.path.log.roll_over(env.now);
+        self.path.log.trim_now(env.now);
         self.checkpointing.checkpoint_unsaved(&mut self.path, env);
         if !self.account.is_counted(&self.path.log) {
             self.account.request_flush();
