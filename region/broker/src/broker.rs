@@ -408,9 +408,7 @@ impl Broker {
                 let checked =
                     self.router(now).with_bundles(|bundles, env| bundles.handle_check_response(id, &response, env));
                 if let Some(held) = checked {
-                    self.with_clients(now, |clients, env| {
-                        clients.handles.create(held.conn, held.command, held.check, env)
-                    });
+                    self.with_clients(now, |clients, env| clients.resume_held(held, env));
                 }
             }
             Some(Component::Confirmations) => {

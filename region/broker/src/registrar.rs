@@ -9,17 +9,19 @@
 //! - I2  a version is written once: the loser of a race takes the winner's version if the schema is the same, otherwise the next.
 //! - I3  all checks of one step share a budget of [`STEP_WORK`].
 //! - I4  versions that are being written count towards the tenant's quotas.
+//! - I5  a client's schema is refused only after the view has been brought up to date: another node may just have changed a policy.
 //!
 //! **Out of scope**  The stored schemas ([`schema::SchemaRegistry`]), permission to register (`session::schema`).
 
 mod check;
 mod queue;
 
+use crate::ownership::check::refresh_key;
 use crate::pending_meta::PendingMeta;
 use api::admin_command::SchemaVerdict;
 use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, ConnId};
-use base::{Mono, Now, RequestId, TopicName};
+use base::{Mono, Now, RequestId, TenantName, TopicName};
 use bytes::Bytes;
 use check::SchemaCheck;
 use context::BrokerContext;
@@ -128,6 +130,32 @@ struct QueuedCheck {
     bytes: u64,
     check: SchemaCheck,
     expires: Mono,
+    /// The view has every change from before the request (I5). The admin API waits for that itself.
+    is_view_current: bool,
+}
+
+/// A request that waits for the metadata store.
+#[derive(Debug)]
+enum Pending {
+    Write(Box<PendingWrite>),
+    /// It would be refused, and is checked again once the view is current (I5).
+    Refresh(Box<QueuedCheck>),
+}
+
+impl Pending {
+    fn into_request(self) -> QueuedCheck {
+        match self {
+            Self::Write(write) => write.request,
+            Self::Refresh(request) => *request,
+        }
+    }
+
+    fn request_mut(&mut self) -> &mut QueuedCheck {
+        match self {
+            Self::Write(write) => &mut write.request,
+            Self::Refresh(request) => request,
+        }
+    }
 }
 
 /// A version that is being written.
@@ -143,7 +171,7 @@ struct PendingWrite {
 /// The schemas that are being registered.
 pub(crate) struct Registrar {
     queue: FairQueue<QueuedCheck>,
-    writes: PendingMeta<PendingWrite>,
+    pending: PendingMeta<Pending>,
     /// The time of the current step, and what is left of its budget.
     step: Mono,
     budget: Budget,
@@ -153,7 +181,7 @@ impl Registrar {
     pub(crate) fn new() -> Self {
         Self {
             queue: FairQueue::new(),
-            writes: PendingMeta::new(Component::Schemas.id(), WRITES_MAX),
+            pending: PendingMeta::new(Component::Schemas.id(), WRITES_MAX),
             step: Mono::default(),
             budget: Budget::new(STEP_WORK),
         }
@@ -180,7 +208,9 @@ impl Registrar {
             return Some(new.finish(Err(error)));
         }
         let check = SchemaCheck::new(new.then.is_consumer());
-        self.submit(now, QueuedCheck { new, bytes, check, expires: now.mono + CHECK_TIME_MAX }, core, out)
+        let expires = now.mono + CHECK_TIME_MAX;
+        let is_view_current = matches!(new.then, SchemaWait::Admin { .. });
+        self.submit(now, QueuedCheck { new, bytes, check, expires, is_view_current }, core, out)
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -251,9 +281,39 @@ impl Registrar {
                 "topic {topic} does not take this schema: {reason}; the topic's schema compatibility strategy is {}",
                 schema::name_of(strategy)
             )),
-            other => other,
+            other => return self.finish(request, Ok(other)),
         };
-        self.finish(request, Ok(result))
+        self.refuse(request, Ok(result), core, out)
+    }
+
+    /// Returns the refusal, unless the view may be stale (I5).
+    fn refuse(
+        &mut self,
+        mut request: QueuedCheck,
+        refusal: Result<SchemaVerdict, BrokerError>,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
+        let Some(key) = refresh_key(core).filter(|_| !request.is_view_current) else {
+            return self.finish(request, refusal);
+        };
+        request.is_view_current = true;
+        request.check = SchemaCheck::new(request.new.then.is_consumer());
+        let tenant = request.new.topic.tenant().clone();
+        self.send(tenant, MetaRequest::Get { key }, Pending::Refresh(Box::new(request)), out)
+    }
+
+    /// Returns the request if too many wait for the metadata store.
+    fn send(
+        &mut self,
+        tenant: TenantName,
+        request: MetaRequest,
+        then: Pending,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
+        let unsent = self.pending.send_for(Some(tenant), request, then, out).err()?.into_request();
+        let error = too_many(&unsent.new.topic);
+        self.finish(unsent, Err(error))
     }
 
     fn finish(&mut self, request: QueuedCheck, outcome: Result<SchemaVerdict, BrokerError>) -> Option<Registered> {
@@ -291,23 +351,24 @@ impl Registrar {
         });
         if let Err(error) = allowed.and_then(|()| self.check_quotas(new, &key, bytes, core)) {
             // A consumer that may not register reads with the existing schema.
-            let outcome = if new.then.is_consumer() { Ok(SchemaVerdict::Compatible) } else { Err(error) };
-            return self.finish(request, outcome);
+            if new.then.is_consumer() {
+                return self.finish(request, Ok(SchemaVerdict::Compatible));
+            }
+            return self.refuse(request, Err(error), core, out);
         }
         let tenant = new.topic.tenant().clone();
         let namespace = keys::namespace_key(new.topic.namespace());
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
         let txn = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
         let write = PendingWrite { request, version, key: key.clone(), value, warning };
-        if let Err(PendingWrite { request, .. }) = self.writes.send_for(Some(tenant.clone()), txn, write, out) {
-            let error = too_many(&request.new.topic);
-            return self.finish(request, Err(error));
+        if let Some(refused) = self.send(tenant.clone(), txn, Pending::Write(Box::new(write)), out) {
+            return Some(refused);
         }
         self.queue.reserve(&tenant, key, bytes); // I4
         None
     }
 
-    /// Handles the response to a version's write.
+    /// Handles a response of the metadata store.
     pub(crate) fn handle_meta(
         &mut self,
         now: Now,
@@ -316,7 +377,30 @@ impl Registrar {
         core: &mut BrokerContext,
         out: &mut Outbox,
     ) -> Option<Registered> {
-        let PendingWrite { request, version, key, value, warning } = self.writes.take(id)?;
+        match self.pending.take(id)? {
+            Pending::Write(write) => self.finish_write(now, *write, response, core, out),
+            Pending::Refresh(request) if matches!(response, MetaResponse::Value(_)) => {
+                self.submit(now, *request, core, out)
+            }
+            Pending::Refresh(request) => {
+                let topic = &request.new.topic;
+                let text = format!(
+                    "the schema of topic {topic} is not checked, because the metadata is unavailable; try again"
+                );
+                self.finish(*request, Err((ErrorCode::NotReady, text)))
+            }
+        }
+    }
+
+    fn finish_write(
+        &mut self,
+        now: Now,
+        write: PendingWrite,
+        response: MetaResponse,
+        core: &mut BrokerContext,
+        out: &mut Outbox,
+    ) -> Option<Registered> {
+        let PendingWrite { request, version, key, value, warning } = write;
         let topic = &request.new.topic;
         self.queue.unreserve(topic.tenant(), &key);
         let outcome = match response {
@@ -394,8 +478,8 @@ impl Registrar {
 
     /// Cancels the registrations of producers and consumers that have closed.
     pub(crate) fn cancel_pending(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
-        let writing = self.writes.values_mut().map(|write| &mut write.request);
-        for request in self.queue.waiting_mut().chain(writing) {
+        let pending = self.pending.values_mut().map(Pending::request_mut);
+        for request in self.queue.waiting_mut().chain(pending) {
             if request.new.then.handle().is_some_and(&has_ended) {
                 request.new.then = SchemaWait::Cancelled;
             }

@@ -1,8 +1,8 @@
 //! Ownership checks: re-reading the metadata before rejecting a client that may have a newer view than this node.
 //!
 //! A lookup returns a new owner as soon as its record is committed, so the client may arrive before the change does. The same
-//! holds for new partitions and namespaces. A rejection would cost the client a backoff and another lookup, or be final. So
-//! the request is held while the records are read from the metadata store, and is then decided once.
+//! holds for new partitions, namespaces, permissions and policies. A rejection would cost the client a backoff and another lookup,
+//! or be final. So the request is held while the records are read from the metadata store, and is then decided once.
 //!
 //! **States**  held: read the partition count, if relevant → read the owner record and this node's liveness record → decided.
 //!
@@ -15,7 +15,7 @@ use crate::ownership::{BundleEnv, Bundles};
 use crate::pending_meta::PendingMeta;
 use api::client::{ConsumerKey, ProducerKey};
 use api::io::ConnId;
-use api::request::{CreateProducer, SubscribeRequest};
+use api::request::ClientRequest;
 use base::{RequestId, TopicName};
 use context::BrokerContext;
 use context::owners::Component;
@@ -26,13 +26,6 @@ use topic::call::ClientHandle;
 
 /// Maximum number of held requests; further ones are decided from the local view.
 pub(crate) const HELD_MAX: usize = 10_000;
-
-/// A client request that waits for an ownership check.
-#[derive(Debug)]
-pub(crate) enum HeldRequest {
-    Produce(Box<CreateProducer>),
-    Subscribe(Box<SubscribeRequest>),
-}
 
 /// Whether the local view of a topic was checked against the metadata store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +40,7 @@ pub(crate) enum OwnershipCheck {
 #[derive(Debug)]
 pub(crate) struct PendingCheck {
     pub conn: ConnId,
-    pub command: HeldRequest,
+    pub request: ClientRequest,
     keys: Vec<String>,
     pub check: OwnershipCheck,
 }
@@ -58,17 +51,25 @@ pub(super) fn pending_checks() -> PendingMeta<PendingCheck> {
 
 impl PendingCheck {
     /// The producer or consumer that the request creates.
-    pub(crate) fn handle(&self) -> ClientHandle {
+    fn handle(&self) -> Option<ClientHandle> {
         let conn = self.conn;
-        match &self.command {
-            HeldRequest::Produce(request) => {
-                ClientHandle::Producer(ProducerKey { conn, producer_id: request.producer_id })
+        match &self.request {
+            ClientRequest::CreateProducer(request) => {
+                Some(ClientHandle::Producer(ProducerKey { conn, producer_id: request.producer_id }))
             }
-            HeldRequest::Subscribe(request) => {
-                ClientHandle::Consumer(ConsumerKey { conn, consumer_id: request.consumer_id })
+            ClientRequest::Subscribe(request) => {
+                Some(ClientHandle::Consumer(ConsumerKey { conn, consumer_id: request.consumer_id }))
             }
+            _ => None,
         }
     }
+}
+
+/// The key to read so that this node's view has every change that another node has acknowledged. Any key will do, because the
+/// response follows all earlier changes. `None` on a standalone node, and while the metadata store is unreachable.
+pub(crate) fn refresh_key(core: &BrokerContext) -> Option<String> {
+    let view = core.cluster.view().filter(|view| !view.is_isolated())?;
+    Some(keys::alive_key(view.me().node()))
 }
 
 /// Keys of the records whose local view would reject the topic; they are read last first.
@@ -79,9 +80,8 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
     {
         to_check.extend([keys::alive_key(view.me().node()), keys::owner_key(&bundle.0, bundle.1)]);
     }
-    if let (None, Some(view)) = (core.directory.namespace(topic.namespace()), core.cluster.view()) {
-        // Any read will do: its response follows all earlier changes.
-        to_check.push(keys::alive_key(view.me().node()));
+    if core.directory.namespace(topic.namespace()).is_none() {
+        to_check.extend(refresh_key(core));
     }
     if core.is_surplus_partition(topic) || core.is_deleted_partition(topic) || core.is_partition_of_plain_topic(topic) {
         to_check.push(keys::partitioned_key(&topic.partitioned()));
@@ -90,6 +90,12 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
 }
 
 impl Bundles {
+    /// Whether a request may still be held for a read of the metadata store.
+    pub(crate) fn can_check(&self, core: &BrokerContext, check: OwnershipCheck) -> bool {
+        let is_reachable = core.cluster.view().is_some_and(|view| !view.is_isolated());
+        check == OwnershipCheck::NotDone && is_reachable && !self.checks.is_full() // I4
+    }
+
     /// Whether the metadata store must be read before rejecting a topic's client.
     pub(crate) fn needs_check(&self, core: &BrokerContext, topic: &TopicName, check: OwnershipCheck) -> bool {
         if core.cluster.view().is_some_and(|view| view.is_isolated()) {
@@ -103,12 +109,22 @@ impl Bundles {
         &mut self,
         conn: ConnId,
         topic: &TopicName,
-        command: HeldRequest,
+        request: ClientRequest,
         env: &mut BundleEnv<'_>,
     ) {
         let keys = keys_to_check(env.core, topic);
-        let finished = self.check_next(PendingCheck { conn, command, keys, check: OwnershipCheck::Done }, env);
-        assert!(finished.is_none(), "I4: `needs_check` found a record to read and room to hold the request");
+        self.hold(conn, request, keys, env);
+    }
+
+    /// Holds a request until the view is current. Call only if `can_check` is true.
+    pub(crate) fn begin_refresh(&mut self, conn: ConnId, request: ClientRequest, env: &mut BundleEnv<'_>) {
+        let keys = Vec::from_iter(refresh_key(env.core));
+        self.hold(conn, request, keys, env);
+    }
+
+    fn hold(&mut self, conn: ConnId, request: ClientRequest, keys: Vec<String>, env: &mut BundleEnv<'_>) {
+        let finished = self.check_next(PendingCheck { conn, request, keys, check: OwnershipCheck::Done }, env);
+        assert!(finished.is_none(), "I4: the caller found a record to read and room to hold the request");
     }
 
     /// Reads the next record, or returns the request when none is left.
@@ -143,6 +159,6 @@ impl Bundles {
 
     /// Drops the held requests of closed producers and consumers (I4).
     pub(crate) fn drop_held(&mut self, has_ended: impl Fn(ClientHandle) -> bool) {
-        self.checks.retain(|pending| !has_ended(pending.handle()));
+        self.checks.retain(|pending| !pending.handle().is_some_and(&has_ended));
     }
 }

@@ -8,6 +8,7 @@ mod non_persistent;
 mod replaced;
 mod services;
 mod settings;
+mod stale_view;
 
 use super::lookups::TAKEOVER_MAX;
 use crate::Broker;

@@ -5,7 +5,7 @@
 
 mod checks;
 
-use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::ownership::check::{OwnershipCheck, PendingCheck};
 use crate::registrar::Registered;
 use crate::session::authentication::Authentication;
 use crate::session::env::SessionEnv;
@@ -178,19 +178,32 @@ impl Clients {
         }
     }
 
-    /// Dispatches a request from any authenticated client.
+    /// Handles a request from any authenticated client.
     pub(crate) fn handle_request(&mut self, conn: ConnId, request: ClientRequest, env: &mut SessionEnv<'_>) {
+        let Some(request) = self.handles.producers.queue_if_throttled(conn, request, env) else { return };
+        if env.may_lack_recent_permission(conn, &request) {
+            return env.hold_until_current(conn, request);
+        }
+        self.dispatch(conn, request, OwnershipCheck::NotDone, env);
+    }
+
+    /// Decides a request that has waited for the metadata store.
+    pub(crate) fn resume_held(&mut self, held: PendingCheck, env: &mut SessionEnv<'_>) {
+        if env.sessions.has(&held.conn) {
+            self.dispatch(held.conn, held.request, held.check, env);
+        }
+    }
+
+    fn dispatch(&mut self, conn: ConnId, request: ClientRequest, check: OwnershipCheck, env: &mut SessionEnv<'_>) {
         use ClientRequest as Request;
         let Self { auth, rechecks, handles, lookups, layouts, listings, schema_queries, .. } = self;
         let Handles { producers, consumers, .. } = handles;
-        let Some(request) = producers.queue_if_throttled(conn, request, env) else { return };
-        let check = OwnershipCheck::NotDone;
         match request {
-            Request::CreateProducer(request) => handles.create(conn, HeldRequest::Produce(request), check, env),
+            Request::CreateProducer(request) => handles.create_producer(conn, *request, check, env),
             Request::Publish(request) => producers.publish_or_queue(conn, request, env),
             Request::CloseProducer { request_id, producer_id } => producers.close(conn, request_id, producer_id, env),
 
-            Request::Subscribe(request) => handles.create(conn, HeldRequest::Subscribe(request), check, env),
+            Request::Subscribe(request) => handles.create_consumer(conn, *request, check, env),
             Request::Flow { consumer_id, messages } => consumers.flow(conn, consumer_id, messages, env),
             Request::Ack(request) => consumers.ack(conn, request, env),
             Request::AckSubscription(request) => Consumers::ack_subscription(conn, *request, env),

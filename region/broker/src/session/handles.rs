@@ -8,7 +8,7 @@ mod teardown;
 mod throttle;
 pub(crate) mod throttle_queue;
 
-use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::ownership::check::OwnershipCheck;
 use crate::session::env::SessionEnv;
 use crate::session::handles::consume::Consumers;
 use crate::session::handles::produce::Producers;
@@ -16,6 +16,7 @@ use crate::session::handles::teardown::Teardown;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
+use api::request::{CreateProducer, SubscribeRequest};
 use base::{Mono, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use tenancy::Resource;
@@ -69,26 +70,35 @@ impl Handles {
         Self { producers: Producers::new(boot_id), consumers: Consumers::default(), teardown: Teardown::default() }
     }
 
-    /// Creates a producer or consumer, or holds the request again for an ownership check.
-    pub(crate) fn create(
+    /// Creates a producer, or holds the request for a check of this node's view.
+    pub(crate) fn create_producer(
         &mut self,
         conn: ConnId,
-        request: HeldRequest,
+        request: CreateProducer,
         check: OwnershipCheck,
         env: &mut SessionEnv<'_>,
     ) {
-        if !env.sessions.has(&conn) {
-            return;
-        }
-        if let HeldRequest::Subscribe(request) = &request {
-            env.register_named_role(conn, request);
-        }
         env.register_role(conn);
-        let open = self.producers.count(conn) + self.consumers.count(conn);
-        match request {
-            HeldRequest::Produce(request) => self.producers.produce(conn, *request, check, open, env),
-            HeldRequest::Subscribe(request) => self.consumers.subscribe(conn, *request, check, open, env),
-        }
+        let open = self.count(conn);
+        self.producers.produce(conn, request, check, open, env);
+    }
+
+    /// The same for a consumer.
+    pub(crate) fn create_consumer(
+        &mut self,
+        conn: ConnId,
+        request: SubscribeRequest,
+        check: OwnershipCheck,
+        env: &mut SessionEnv<'_>,
+    ) {
+        env.register_named_role(conn, &request);
+        env.register_role(conn);
+        let open = self.count(conn);
+        self.consumers.subscribe(conn, request, check, open, env);
+    }
+
+    fn count(&self, conn: ConnId) -> usize {
+        self.producers.count(conn) + self.consumers.count(conn)
     }
 
     /// Sets the topic slot of a producer or consumer that waited for its schema.

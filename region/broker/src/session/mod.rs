@@ -42,6 +42,7 @@ mod producer_txns;
 mod role_quotas;
 pub(crate) mod schema;
 mod services;
+mod stale_view;
 pub(crate) mod table;
 #[cfg(test)]
 mod tests;

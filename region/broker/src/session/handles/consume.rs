@@ -1,18 +1,20 @@
 //! A session's consumers: subscribe, flow, acknowledgements, seek and close.
 
-use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::ownership::check::OwnershipCheck;
 use crate::registrar::SchemaWait;
 use crate::resource_usage::ResourceUsage;
 use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
 use crate::session::handles::{charge_metadata, check_handles, check_metadata};
+use crate::session::stale_view::depends_on_settings;
 use api::admin_command::Force;
 use api::client::{ConsumerKey, ConsumerOptions, ConsumerSpec, Durability, HANDLES_MAX, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::properties::{REPLICATED, is_own_property};
 use api::request::{
-    AckRequest, AckSubscriptionRequest, OrderedNackRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
+    AckRequest, AckSubscriptionRequest, ClientRequest, OrderedNackRequest, RedeliverRequest, SeekRequest,
+    SubscribeRequest,
 };
 use base::{Mono, OwnerId, SubscriptionName, TopicName};
 use managed::AckSet;
@@ -153,7 +155,11 @@ impl Consumers {
         let request_id = request.request_id;
         let consumer_id = request.consumer_id;
         env.router.out.take_redirect(conn, consumer_id);
+        let retry = env.can_check(check).then(|| request.clone());
         let Err((code, text)) = self.begin_subscribe(conn, request, check, open, env) else { return };
+        if let Some(retry) = retry.filter(|_| depends_on_settings(code)) {
+            return env.hold_until_current(conn, ClientRequest::Subscribe(Box::new(retry)));
+        }
         if self.get(conn, consumer_id).is_some() {
             return env.router.out.reject(conn, request_id, (code, text)); // The existing consumer is unaffected.
         }
@@ -179,7 +185,7 @@ impl Consumers {
             None => env.authorize_subscription(conn, &request.topic, &request.subscription, is_reader)?,
         };
         if env.router.bundles.needs_check(env.router.core, &name, check) {
-            let held = HeldRequest::Subscribe(Box::new(request));
+            let held = ClientRequest::Subscribe(Box::new(request));
             env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }

@@ -3,17 +3,18 @@
 //! **Invariants**
 //! - I1  generated producer names are unique: they contain the region, the node, its boot id and a counter.
 
-use crate::ownership::check::{HeldRequest, OwnershipCheck};
+use crate::ownership::check::OwnershipCheck;
 use crate::registrar::SchemaWait;
 use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
 use crate::session::handles::throttle_queue::ThrottleQueues;
 use crate::session::handles::{charge_metadata, check_handles, check_metadata};
+use crate::session::stale_view::depends_on_settings;
 use api::client::{ProducerKey, ProducerOptions};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::publish::PublishKind;
-use api::request::{CreateProducer, PublishRequest, WORKER_CLIENT};
+use api::request::{ClientRequest, CreateProducer, PublishRequest, WORKER_CLIENT};
 use base::{Mono, OwnerId, TopicName};
 use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
@@ -126,8 +127,12 @@ impl Producers {
         env: &mut SessionEnv<'_>,
     ) {
         let request_id = request.request_id;
+        let retry = env.can_check(check).then(|| request.clone());
         match self.begin_producer(conn, request, check, open, env) {
             Ok(()) => (),
+            Err((code, _)) if let Some(retry) = retry.filter(|_| depends_on_settings(code)) => {
+                env.hold_until_current(conn, ClientRequest::CreateProducer(Box::new(retry)));
+            }
             Err((code, text)) if is_final(code) => {
                 env.reject_paced(conn, ClientEvent::Rejected { request_id, code, text })
             }
@@ -145,7 +150,7 @@ impl Producers {
     ) -> Result<(), BrokerError> {
         let name = env.authorize_topic(conn, &request.topic, Operation::Produce)?;
         if env.router.bundles.needs_check(env.router.core, &name, check) {
-            let held = HeldRequest::Produce(Box::new(request));
+            let held = ClientRequest::CreateProducer(Box::new(request));
             env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
