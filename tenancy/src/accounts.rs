@@ -54,6 +54,8 @@ pub enum Growth {
     Cache,
     /// State that is also written to a log, so the storage quota applies too.
     Durable,
+    /// A message in a log. Only the storage quota applies.
+    Stored,
     /// State that counts only as memory.
     Memory,
     /// Messages on their way through existing state.
@@ -311,10 +313,10 @@ impl Account {
             let max = self.value_of(limit)?;
             let reserve = (max / RESERVE_DIVISOR).max(RESERVE_BYTES_MIN);
             let is_exceeded = match (limit, growth) {
-                (StateLimit::Storage, Growth::Durable) => {
+                (StateLimit::Storage, Growth::Durable | Growth::Stored) => {
                     self.0.stored.load(Relaxed).max(self.0.rows.load(Relaxed)) >= max
                 }
-                (StateLimit::Storage, _) => false,
+                (StateLimit::Storage, _) | (_, Growth::Stored) => false,
                 (_, Growth::Traffic) => used.saturating_sub(reserve) >= max,
                 (StateLimit::Memory, Growth::Cache) => used >= cache_limit(max),
                 (StateLimit::Memory, Growth::Durable | Growth::Memory) => used >= max,

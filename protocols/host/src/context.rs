@@ -135,6 +135,11 @@ impl Context {
         self.peer_suffix.as_deref().is_some_and(|suffix| name.ends_with(suffix) && self.is_service_producer(name))
     }
 
+    /// Whether this host applies the storage quota to its messages for a topic. The topic would also refuse deletions.
+    pub(crate) fn checks_storage_quota(&self, topic: &str) -> bool {
+        self.config.kind == service::Kind::Mqtt && topic == service::MQTT_TOPIC
+    }
+
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {
         self.effects.push(Effect::Request(session, request));
     }

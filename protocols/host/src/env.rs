@@ -13,7 +13,7 @@ use api::request::Credentials;
 use base::{Mono, NamespaceName, Now, Position, Rng};
 use service::{
     Action, AdminResponse, Blocker, Change, ClientId, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event,
-    Message, MessageId, Metadata, ScanStart, State, Ticket, Topics, Version,
+    Growth, Message, MessageId, Metadata, ScanStart, State, Ticket, Topics, Version,
 };
 use std::collections::BTreeMap;
 use tenancy::Direction;
@@ -188,6 +188,24 @@ impl Clients for HostEnv {
 }
 
 impl HostEnv {
+    /// Applies the storage quota if the topic leaves that to the host.
+    fn publish_within_quota(
+        &mut self,
+        topic: &str,
+        message: Message,
+        sender: Option<ClientId>,
+        awaits_fsync: bool,
+    ) -> Ticket {
+        if self.cx.checks_storage_quota(topic)
+            && let Err(error) = self.check_growth(Growth::Stored)
+        {
+            let ticket = self.topics.next_ticket();
+            self.cx.events.push_back(Event::Done(ticket, Err(error)));
+            return ticket;
+        }
+        self.start_publish(topic, message, sender, awaits_fsync)
+    }
+
     fn start_publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>, awaits_fsync: bool) -> Ticket {
         let ticket = self.topics.next_ticket();
         let max = self.message_bytes_max();
@@ -211,10 +229,14 @@ impl HostEnv {
 
 impl Topics for HostEnv {
     fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
-        self.start_publish(topic, message, sender, false)
+        self.publish_within_quota(topic, message, sender, false)
     }
 
     fn publish_with_fsync(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        self.publish_within_quota(topic, message, sender, true)
+    }
+
+    fn publish_deletion(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
         self.start_publish(topic, message, sender, true)
     }
 

@@ -9,6 +9,7 @@
 use crate::context::{Context, Ids, OPERATION_TIMEOUT, Reply, error_of, unavailable};
 use crate::handle::{Handle, Role};
 use crate::layout::Layout;
+use api::client::CHECKS_STORAGE_QUOTA;
 use api::event::{ClientEvent, ErrorCode};
 use api::publish::{MessagePublish, PublishKind};
 use api::request::{AccessMode, ClientRequest, CreateProducer, PublishRequest};
@@ -149,7 +150,7 @@ impl Writer {
             } else if !producer.unsent.is_empty() {
                 // MQTT clients may have repeated these messages at the next host, where late copies would break QoS 2.
                 let is_too_late = cx.is_stopping && !self.is_exclusive && cx.config.kind == Kind::Mqtt;
-                producer.connect(self.layout.is_confirmed && !is_too_late, access, cx);
+                producer.connect(self.layout.is_confirmed && !is_too_late, access, &self.layout.topic, cx);
             }
         }
         if self.producers.is_empty() && cx.is_due(self.active_at + OPERATION_TIMEOUT) {
@@ -218,7 +219,8 @@ impl Producer {
         std::mem::take(&mut self.unsent).into_iter().for_each(|publish| publish.complete(Err(error.clone()), cx));
     }
 
-    fn connect(&mut self, may_open: bool, access: AccessMode, cx: &mut Context) {
+    fn connect(&mut self, may_open: bool, access: AccessMode, topic: &str, cx: &mut Context) {
+        let checks_quota = cx.checks_storage_quota(topic);
         let is_late = cx.is_due(*self.give_up_at.get_or_insert(cx.now.mono + OPERATION_TIMEOUT));
         if is_late || self.handle.error.as_ref().is_some_and(|error| error.kind != ErrorKind::Unavailable) {
             let error = self.handle.error.take().unwrap_or_else(|| unavailable(&self.handle.log));
@@ -227,6 +229,7 @@ impl Producer {
             self.handle.connect(cx, |id, topic, cx| {
                 let name = Some(cx.producer_name.clone());
                 let epoch = cx.now.mono.0;
+                let option = checks_quota.then(|| (CHECKS_STORAGE_QUOTA.to_owned(), "true".to_owned()));
                 let request = CreateProducer {
                     request_id: id,
                     producer_id: id,
@@ -234,6 +237,7 @@ impl Producer {
                     name,
                     epoch,
                     access,
+                    metadata: option.into_iter().collect(),
                     ..Default::default()
                 };
                 ClientRequest::CreateProducer(Box::new(request))

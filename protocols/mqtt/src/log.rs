@@ -94,8 +94,10 @@ pub(crate) struct Log {
 impl Log {
     pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
         let client = if let Sender::Client(client) = sender { Some(client) } else { None };
-        // A will is deleted afterwards, and the receipt of a QoS 2 message would suppress its resend.
-        let ticket = if client.is_none() || mapping::is_qos_2(&message) {
+        let ticket = if crate::retained::deletes(&message, env) {
+            env.publish_deletion(TOPIC, message, client)
+        } else if client.is_none() || mapping::is_qos_2(&message) {
+            // A will is deleted afterwards, and the receipt of a QoS 2 message would suppress its resend.
             env.publish_with_fsync(TOPIC, message, client)
         } else {
             env.publish(TOPIC, message, client)

@@ -35,7 +35,8 @@ pub(crate) fn on_publish(
         if packet.retain && retained::grows(&name, &message.payload, env) {
             check_growth(Growth::Durable, env)?;
         }
-        if ns.queues.holders.has_backlog() || (qos == 2 && !ns.receipts.is_guaranteed(id)) {
+        let needs_memory = ns.queues.holders.has_backlog() || (qos == 2 && !ns.receipts.is_guaranteed(id));
+        if needs_memory && !retained::deletes(&message, env) {
             check_growth(Growth::Traffic, env)?;
         }
         let can_retain = !packet.retain || ns.retained.has_room(&name, &message.payload, env);

@@ -8,7 +8,7 @@ use crate::queues::Revision;
 use crate::rows::{self, Table};
 use crate::topic;
 use serde::{Deserialize, Serialize};
-use service::{Change, Env};
+use service::{Change, Env, Message};
 use std::collections::BTreeSet;
 
 const OVERHEAD_BYTES: usize = 64;
@@ -90,6 +90,13 @@ pub(crate) fn place_late_will(name: &str, will: LateWill, env: &dyn Env) -> Opti
 /// Whether retaining this payload needs more space.
 pub(crate) fn grows(name: &str, payload: &[u8], env: &dyn Env) -> bool {
     !payload.is_empty() && env.get(&key(name)).is_none_or(|old| old.len() < payload.len())
+}
+
+/// Whether the message removes a retained one. No quota refuses it.
+pub(crate) fn deletes(message: &Message, env: &dyn Env) -> bool {
+    message.payload.is_empty()
+        && crate::mapping::is_retained(message)
+        && message.key.as_deref().is_some_and(|name| env.get(&key(name)).is_some())
 }
 
 fn name_of(key: &[u8]) -> &str {

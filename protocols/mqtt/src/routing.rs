@@ -202,6 +202,7 @@ fn lacks_memory(ns: &Namespace, env: &dyn Env) -> bool {
             && retained::grows(message.key.as_deref().unwrap_or_default(), &message.payload, env)
     };
     (ns.queues.holders.has_backlog() || ns.log.peek().is_some_and(adds_retained))
+        && !ns.log.peek().is_some_and(|next| retained::deletes(&next.message, env))
         && env.check_growth(Growth::Traffic).is_err()
 }
 

@@ -83,7 +83,12 @@ pub struct ProducerOptions {
     pub keeps_offsets: bool,
     /// Its receipts follow the fsync, also with write caching.
     pub awaits_fsync: bool,
+    /// It stays open at the storage quota. Counts only for a host.
+    pub checks_storage_quota: bool,
 }
+
+/// In the metadata of a host's producer: at the tenant's storage quota, the host itself refuses all messages but deletions.
+pub const CHECKS_STORAGE_QUOTA: &str = "meridian.checks-storage-quota";
 
 /// In the metadata of a host's consumer: it reads for one of this many MQTT shards.
 pub const MQTT_SHARDS: &str = "meridian.mqtt-shards";

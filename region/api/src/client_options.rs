@@ -3,7 +3,7 @@
 //! Pulsar's commands have no fields for them, so clients set them as metadata keys. The session decodes the keys, and topics and
 //! subscriptions read only the options.
 
-use crate::client::{ConsumerOptions, METERS_DELIVERIES, MQTT_SHARDS, ProducerOptions};
+use crate::client::{CHECKS_STORAGE_QUOTA, ConsumerOptions, METERS_DELIVERIES, MQTT_SHARDS, ProducerOptions};
 use crate::offsets::{BY_OFFSET, READ_UNCOMMITTED, RESUMES_AT};
 use crate::request::{
     AWAITS_FSYNC, BACKUP_READER, IMPORTER, KEEPS_OFFSETS, ONLY_EXISTING, STORED_FORMAT, WITH_COMPACTED,
@@ -19,6 +19,7 @@ impl ProducerOptions {
             is_importer: metadata.contains_key(IMPORTER),
             keeps_offsets: metadata.contains_key(KEEPS_OFFSETS),
             awaits_fsync: metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false"),
+            checks_storage_quota: metadata.contains_key(CHECKS_STORAGE_QUOTA),
         }
     }
 }

@@ -265,6 +265,11 @@ pub trait Topics {
         self.publish(topic, message, sender)
     }
 
+    /// Like [`Self::publish_with_fsync`], but exempt from the storage quota: for an MQTT message that deletes a retained one.
+    fn publish_deletion(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        self.publish_with_fsync(topic, message, sender)
+    }
+
     /// Succeeds if the topic exists already.
     fn create_topic(&mut self, topic: &str) -> Ticket;
 

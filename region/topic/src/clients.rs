@@ -36,11 +36,11 @@ fn is_held_to_storage_quota(log: &TopicLog) -> bool {
 }
 
 impl Clients {
-    /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
+    /// Closes the producers because the tenant reached its storage quota. They get the reason when they reconnect.
     pub(crate) fn enforce_storage_quota(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.is_ready() && is_held_to_storage_quota(&path.log) {
             self.takeovers.record_departure();
-            path.publishing.disconnect_producers(env);
+            path.publishing.disconnect_producers_unless(|spec| spec.options.checks_storage_quota, env);
         }
     }
 

@@ -10,7 +10,7 @@ mod receipts;
 mod spans;
 
 use crate::TopicEnv;
-use crate::call::spec::send_close_producer;
+use crate::call::spec::{ProducerSpec, send_close_producer};
 use crate::log::{TopicLog, origin_offset};
 use crate::publishing::confirmation::PendingProducers;
 use crate::publishing::kafka::Batch;
@@ -56,6 +56,17 @@ impl Publishing {
 
     pub(crate) fn disconnect_producers(&mut self, env: &mut TopicEnv<'_>) {
         for key in self.producers.take_all() {
+            send_close_producer(key, env);
+        }
+        self.disconnect_waiting_producers(env);
+    }
+
+    /// Like [`Self::disconnect_producers`], except for the active producers that `stays` selects.
+    pub(crate) fn disconnect_producers_unless(&mut self, stays: fn(&ProducerSpec) -> bool, env: &mut TopicEnv<'_>) {
+        let leaving = self.producers.iter().filter(|producer| !stays(&producer.spec));
+        let keys: Vec<_> = leaving.map(|producer| producer.spec.key).collect();
+        for key in keys {
+            self.producers.remove(key);
             send_close_producer(key, env);
         }
         self.disconnect_waiting_producers(env);

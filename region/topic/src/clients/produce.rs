@@ -33,6 +33,7 @@ impl Clients {
         }
         if let Err(text) = env.core.check_storage_quota(path.log.name().tenant())
             && super::is_held_to_storage_quota(&path.log)
+            && !spec.options.checks_storage_quota
         {
             env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Stored, env.now.mono);
             return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env.out);
