@@ -103,7 +103,7 @@ const MERGE_CHECK: &[Scenario] = &[
     // Any node forwards clients to a service's host, and another node takes over from a killed one.
     busy("services/forwarding.py", 8),
     // Usage and dispatch rates count what MQTT and AMQP clients receive, on three nodes.
-    waiting("services/deliveries.py", 15),
+    waiting("services/deliveries.py", 25),
     // Two regions agree on the latest value of a key after a failover.
     waiting("compaction/after_failover.py", 5),
     // Many delayed messages hold back nothing, and their changes survive kills and the loss of a region.

@@ -5,6 +5,7 @@ use api::admin_command::FailureCause;
 use api::event::{BrokerError, ClientEvent, ErrorCode, Limit};
 use api::hosted::HostRequest;
 use api::request::ClientRequest;
+use api::usage::Amount;
 use base::{Backoff, Mono, NodeId, Now};
 use bytes::Bytes;
 use service::{ClientId, Error, ErrorKind, Event};
@@ -76,6 +77,8 @@ pub(crate) struct Context {
     pub shard_consumers: BTreeMap<String, usize>,
     /// To topics of the storage classes `disk` and `object`.
     pub bytes_in_flight: [usize; 2],
+    /// The reads that older owners have billed, less the deliveries that the host has left unreported in return.
+    pub prepaid: Amount,
     /// The host has been told to stop, or has failed, so another one may be running.
     pub is_stopping: bool,
     /// The earliest time that the running task has asked to be polled at.
@@ -101,6 +104,7 @@ impl Context {
             paused_sessions: BTreeSet::new(),
             shard_consumers: BTreeMap::new(),
             bytes_in_flight: [0; 2],
+            prepaid: Amount::default(),
             is_stopping: false,
             wake_at: None,
             sessions: BTreeMap::new(),
@@ -178,6 +182,14 @@ impl Context {
 
     pub(crate) fn is_open(&self, session: usize) -> bool {
         session == LOCAL || self.sessions.contains_key(&session)
+    }
+
+    /// Counts messages that the service gets from the owner in this session.
+    pub(crate) fn record_read(&mut self, session: usize, amount: Amount) {
+        let billing = &self.config.metadata.nodes_billing_reads;
+        if self.sessions.get(&session).is_some_and(|owner| billing.contains(&owner.node())) {
+            self.prepaid += amount;
+        }
     }
 
     pub(crate) fn end_session(&mut self, session: usize) {

@@ -9,6 +9,7 @@
 //! - I1  no client is admitted while a rate is in debt, however many clients there are.
 //! - I2  while clients wait, only those with a turn are admitted. Turns go to the clients whose last delivery is oldest.
 //! - I3  a client that was refused gets a turn.
+//! - I4  a message that an older owner has billed when the host read it is not billed again.
 
 use api::hosted::HostRequest;
 use api::usage::Amount;
@@ -145,12 +146,15 @@ impl DeliveryMeter {
         has_waiters.then(|| self.paused_until.unwrap_or(now))
     }
 
-    /// The report of the deliveries since the last call.
-    pub(crate) fn take_charge(&mut self) -> Option<HostRequest> {
-        if self.unreported == Amount::default() {
+    /// The report of the deliveries since the last call, without those that `prepaid` covers (I4).
+    pub(crate) fn take_charge(&mut self, prepaid: &mut Amount) -> Option<HostRequest> {
+        let delivered = std::mem::take(&mut self.unreported);
+        let covered = Amount(delivered.0.min(prepaid.0), delivered.1.min(prepaid.1));
+        *prepaid = *prepaid - covered;
+        let amount = delivered - covered;
+        if amount == Amount::default() {
             return None;
         }
-        let amount = std::mem::take(&mut self.unreported);
         let was_throttled = self.was_throttled.take();
         Some(HostRequest::ChargeDeliveries { amount, was_throttled })
     }
@@ -255,8 +259,8 @@ mod tests {
     fn deliveries_without_a_rate_are_reported_once() {
         let mut meter = DeliveryMeter::default();
         drain(&mut meter, vec![2, 1]);
-        let charge = meter.take_charge();
+        let charge = meter.take_charge(&mut Amount::default());
         assert!(matches!(charge, Some(HostRequest::ChargeDeliveries { amount: Amount(3, 30), was_throttled: false })));
-        assert!(meter.take_charge().is_none());
+        assert!(meter.take_charge(&mut Amount::default()).is_none());
     }
 }

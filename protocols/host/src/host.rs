@@ -205,7 +205,7 @@ impl Host {
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);
         clients.roles.take_charges(now.mono).for_each(|charge| cx.request_node(charge));
-        if let Some(charge) = clients.deliveries.take_charge() {
+        if let Some(charge) = clients.deliveries.take_charge(&mut cx.prepaid) {
             cx.request_node(charge);
         }
         if let Some(error) = topics.state_error.clone() {

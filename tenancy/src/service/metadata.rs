@@ -1,6 +1,7 @@
 //! The part of the region's metadata that a service reads.
 
-use std::collections::BTreeMap;
+use base::NodeId;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The property of a namespace with the settings of its virtual host, as RabbitMQ's JSON.
 pub const VIRTUAL_HOST_PROPERTY: &str = "rabbitmq.vhost";
@@ -22,6 +23,8 @@ pub struct Metadata {
     pub awaits_format_15: bool,
     /// A standby region that does not know it.
     pub older_standby: Option<base::RegionName>,
+    /// The nodes of an older version, which bill what a host reads from their topics as delivered.
+    pub nodes_billing_reads: BTreeSet<NodeId>,
     /// Regions other than the primary accept producers too.
     pub has_remote_producers: bool,
     /// The acknowledgement time-out of queues that have none of their own.

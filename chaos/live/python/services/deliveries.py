@@ -85,7 +85,34 @@ def direct_replies_obey_the_rate(cluster: ThreeNodes) -> None:
     expect_usage(tenant, published=61, delivered=61)
 
 
+def a_move_and_a_clean_stop_lose_no_delivery(cluster: ThreeNodes) -> None:
+    def move(protocol: str) -> None:
+        cluster.http("PUT", f"/admin/v2/persistent/{tenant.namespace}/__transaction_{protocol}/unload")
+
+    def restart(protocol: str) -> None:
+        host = cluster.service_host(protocol, tenant.namespace)
+        host.stop()
+        host.start()
+
+    tenant = Tenant(cluster.nodes[0], "exact")
+    total = 0
+    for interrupt in (move, restart):
+        channel = tenant.amqp()
+        for _ in range(5):
+            channel.basic_publish("", "q", b"job")
+        amqp_take(channel, "q", 5)
+        interrupt("amqp")
+        device = tenant.mqtt()
+        device.subscribe("t", qos=0)
+        for _ in range(5):
+            device.publish("t")
+        device.take(5)
+        interrupt("mqtt")
+        total += 10
+        expect_usage(tenant, published=total, delivered=total)
+
+
 if __name__ == "__main__":
     nodes = ThreeNodes(sys.argv[1])
     checks = [only_received_messages_are_billed, retained_messages_obey_the_rate_and_delay_no_other_client]
-    run_checks([*checks, direct_replies_obey_the_rate], nodes.nodes, nodes)
+    run_checks([*checks, direct_replies_obey_the_rate, a_move_and_a_clean_stop_lose_no_delivery], nodes.nodes, nodes)

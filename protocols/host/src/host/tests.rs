@@ -1,10 +1,11 @@
 //! Tests of a whole host, with a broker that accepts every request.
 
 use super::*;
-use api::event::{BrokerUrls, LookupResult, OwnedDelivery, ProducerReady};
+use api::event::{BrokerUrls, LookupResult, OwnedDelivery, ProducerReady, RelayTarget};
 use api::request::{AccessMode, PublishRequest, SubscribeRequest};
-use base::{LedgerId, Position};
-use service::{ConsumerId, ConsumerSpec, Env, Kind, Message, MessageId, Mode, Received, Start, Topics};
+use api::usage::Amount;
+use base::{LedgerId, NodeId, Position};
+use service::{Clients, ConsumerId, ConsumerSpec, Env, Kind, Message, MessageId, Mode, Received, Start, Topics};
 
 const EPOCH: u64 = 7;
 
@@ -43,13 +44,26 @@ struct Fixture {
     stored: usize,
     /// The permits that the consumers of other topics have sent.
     queue_permits: u32,
+    /// The node of the other topics, unless it is the host's own.
+    owner: Option<NodeId>,
+    /// The deliveries that the host has reported.
+    billed: Amount,
 }
 
 impl Fixture {
     fn running(kind: Kind) -> Self {
         let Context { now, config, .. } = Context::for_test();
         let host = Host::new(now, HostConfig { kind, message_bytes_max: 1 << 20, ..config }, Box::new(IdleService));
-        let mut fixture = Self { host, now, state_producer: 0, subscriptions: Vec::new(), stored: 0, queue_permits: 0 };
+        let mut fixture = Self {
+            host,
+            now,
+            state_producer: 0,
+            subscriptions: Vec::new(),
+            stored: 0,
+            queue_permits: 0,
+            owner: None,
+            billed: Amount::default(),
+        };
         fixture.run();
         assert!(fixture.host.phase == Phase::Running);
         fixture
@@ -61,7 +75,7 @@ impl Fixture {
         while let Some(deadline) = self.host.next_deadline().filter(|deadline| *deadline < end) {
             self.now.mono = self.now.mono.max(deadline);
             for effect in self.host.advance(self.now) {
-                if let Effect::Request(LOCAL, request) = effect {
+                if let Effect::Request(_, request) = effect {
                     self.respond(request);
                 }
             }
@@ -79,13 +93,13 @@ impl Fixture {
             }
             ClientRequest::Lookup { request_id, .. } => {
                 let found = LookupResult {
-                    is_local: true,
+                    is_local: self.owner.is_none(),
                     keep_address: true,
                     region: None,
                     urls: BrokerUrls::default(),
                     http_url: None,
                     https_url: None,
-                    relay_to: None,
+                    relay_to: self.owner.and_then(RelayTarget::new),
                 };
                 self.emit(ClientEvent::Lookup { request_id, outcome: Ok(found) });
             }
@@ -111,6 +125,9 @@ impl Fixture {
                 self.queue_permits += messages;
             }
             ClientRequest::Publish(request) => self.store(request),
+            ClientRequest::Host(request) if let HostRequest::ChargeDeliveries { amount, .. } = *request => {
+                self.billed += amount
+            }
             _ => (),
         }
     }
@@ -191,7 +208,12 @@ fn the_consumer_of_a_queue_has_the_epoch_of_the_state_producer() {
 
 /// A running AMQP host that reads one queue.
 fn reading_a_queue() -> (Fixture, ConsumerId) {
+    reading_a_queue_of(None)
+}
+
+fn reading_a_queue_of(owner: Option<NodeId>) -> (Fixture, ConsumerId) {
     let mut fixture = Fixture::running(Kind::Amqp);
+    fixture.owner = owner;
     let consumer = fixture.host.env.subscribe(ConsumerSpec {
         topic: "orders-partition-0".to_owned(),
         subscription: "amqp".to_owned(),
@@ -247,4 +269,22 @@ fn a_released_entry_returns_as_a_new_one_and_is_not_overtaken() {
     assert!(receive(&mut fixture, 0).is_none(), "the service still has it");
     assert!(receive(&mut fixture, 1).is_some_and(|received| !received.is_rewound));
     assert!(receive(&mut fixture, 2).is_some());
+}
+
+#[test]
+fn a_message_that_an_older_owner_has_billed_is_not_billed_again() {
+    for (owner, expected) in [(NodeId(2), 1), (NodeId(3), 3)] {
+        let (mut fixture, _) = reading_a_queue_of(Some(owner));
+        fixture.host.env.cx.config.metadata.nodes_billing_reads.insert(NodeId(2));
+        for entry in 0..2 {
+            assert!(receive(&mut fixture, entry).is_some());
+        }
+        // One of the messages has two subscribers.
+        for _ in 0..3 {
+            fixture.host.env.charge_delivery(ClientId(1), 4);
+        }
+        fixture.host.shut_down(fixture.now);
+        fixture.run();
+        assert_eq!(fixture.billed.0, expected, "DeliveryMeter I4");
+    }
 }

@@ -15,6 +15,7 @@ use api::client::{Durability, METERS_DELIVERIES, MQTT_SHARDS, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
+use api::usage::Amount;
 use base::{Mono, Position};
 use entry::with_head;
 use service::{Blocker, ConsumerId, ConsumerSpec, Event, Kind, MessageId, Mode, Received, Stamp};
@@ -285,6 +286,8 @@ impl Consumer {
             if messages.len() > 1 {
                 (0..).zip(&mut messages).for_each(|(index, one)| drop(one.take_if(|_| !has_bit(&ack_set, index))));
             }
+            let count = messages.iter().flatten().count();
+            cx.record_read(self.handle.session, Amount(count as u64, body.len() as u64));
             self.held.insert(position, &messages, chunks);
             let messages = (0..).zip(messages).filter_map(|(index, message)| Some(received(index, message?)));
             return cx.events.extend(messages.map(|message| Event::Message(self.owner, message)));

@@ -18,7 +18,7 @@ use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceId}
 use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId};
 use api::usage::{Amount, Meter, Usage};
 use auth::{AuthSession, InternalIdentity, RefreshSupport, UserName};
-use base::{Mono, NamespaceName, OwnerId, TopicName, earliest};
+use base::{Mono, NamespaceName, NodeId, OwnerId, TopicName, earliest};
 use context::BrokerContext;
 use context::limits::shared_dispatch_rate;
 use context::outbox::Protocol;
@@ -43,6 +43,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const IDLE_RESTART_DELAY: Duration = Duration::from_secs(4);
 /// The time that an operator has to delete the state topic of the next shard, before the deleted ones are created again.
 const DELETION_TIME: Duration = Duration::from_secs(60);
+/// Every release that knows this data format also knows [`api::client::METERS_DELIVERIES`].
+const METERING_FORMAT: u32 = 21;
 
 /// A service and the index of one of its shards.
 type HostId = (ServiceId, u8);
@@ -483,8 +485,10 @@ fn open_session(conn: ConnId, service: &ServiceId, env: &mut SessionEnv<'_>) {
 }
 
 fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Metadata {
+    let nodes_billing_reads = nodes_billing_reads(core);
     match kind {
         Kind::Amqp => Metadata {
+            nodes_billing_reads,
             awaits_format_15: !core.is_format_15_enabled(),
             older_standby: core.peer_without(&parity::Capability::amqp_policies(), state_topic.namespace()),
             has_remote_producers: core
@@ -500,11 +504,18 @@ fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Met
             };
             Metadata {
                 shard,
+                nodes_billing_reads,
                 state_id: core.directory.incarnation(state_topic).filter(|_| !shard.is_alone()),
                 ..Metadata::default()
             }
         }
     }
+}
+
+fn nodes_billing_reads(core: &BrokerContext) -> BTreeSet<NodeId> {
+    let nodes = core.cluster.view().into_iter().flat_map(membership::View::nodes);
+    let older = nodes.filter(|(_, record, _)| record.newest_format < Some(METERING_FORMAT));
+    older.map(|(node, ..)| node).collect()
 }
 
 fn regions_of(namespace: &NamespaceName, core: &BrokerContext) -> NamespaceRegions {
