@@ -32,7 +32,7 @@ const QUICK: &[Scenario] = &[
     // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
     waiting("services/tenant_quotas.py", 12),
     // At its storage or memory quota, a tenant can still drain and delete with every protocol.
-    waiting("services/draining.py", 12),
+    waiting("services/draining.py", 25),
 ];
 
 /// For `cargo xtask merge-check`: a short scenario for each other feature. Together they take about five minutes on two cores.

@@ -85,6 +85,19 @@ def at_quota(quota: str) -> Callable[[Server], None]:
     return check
 
 
+def purged_and_deleted_queues_stop_counting_below_the_quota(server: Server) -> None:
+    tenant = Tenant(server, "jobs", maxStoredBytes=10 * MIB)
+    channel = tenant.amqp()
+    for empty in (channel.queue_delete, channel.queue_purge):
+        channel.queue_declare("large", durable=True)
+        for _ in range(6):
+            channel.basic_publish("", "large", bytes(MIB))
+        until("the messages count", lambda: tenant.usage()["storedBytes"] > 6 * MIB)
+        empty("large")
+        until(f"they stop counting after {empty.__name__}", lambda: tenant.usage()["storedBytes"] < MIB)
+
+
 if __name__ == "__main__":
     node = Server(sys.argv[1], protocols=("mqtt", "amqp", "kafka"))
-    run_checks([at_quota("maxStoredBytes"), at_quota("maxMemoryBytes")], [node], node)
+    checks = [at_quota("maxStoredBytes"), at_quota("maxMemoryBytes"), purged_and_deleted_queues_stop_counting_below_the_quota]
+    run_checks(checks, [node], node)

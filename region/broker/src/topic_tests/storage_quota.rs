@@ -45,6 +45,18 @@ fn producers_are_refused_until_consumers_have_made_room() {
 }
 
 #[test]
+fn consumed_messages_stop_counting_within_seconds_also_below_the_limit() {
+    let mut broker = fixture(Some(100_000));
+    let tenant = TopicName::parse(TOPIC).unwrap().tenant().clone();
+    let stored = |broker: &TestBroker| broker.broker.core.storage_quota(&tenant).unwrap().1;
+    assert!(stored(&broker) > 1_000);
+    broker.flow(2, 100);
+    broker.ack(2, &(0..10).collect::<Vec<_>>(), None);
+    broker.advance(Duration::from_secs(12));
+    assert_eq!(stored(&broker), 0);
+}
+
+#[test]
 fn a_limit_below_the_usage_applies_at_once_deletes_nothing_and_survives_a_restart() {
     let mut broker = fixture(None);
     limit(&mut broker, Some(1));

@@ -4,13 +4,18 @@ use super::TopicLog;
 use crate::TopicEnv;
 use crate::settings::TopicSettings;
 use base::{Mono, Now, Position};
-use managed::{FreeRule, OffloadInput, ReadCounts, TrimHolder};
+use managed::{FreeRule, ManagedOptions, OffloadInput, ReadCounts, TrimHolder};
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::log_start::LogStart;
 
 /// Bytes of fully acknowledged entries that stay cached. The rest is freed for new entries while the memory is warm.
 const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
+/// A tenant at its storage quota must not wait minutes for the space.
+const CONSUMED_AGE_WHEN_FULL: Duration = Duration::from_secs(1);
+/// For a ledger with at least one of [`QUOTA_PARTS`] of the storage quota.
+const CONSUMED_AGE_WHEN_LARGE: Duration = Duration::from_secs(10);
+const QUOTA_PARTS: u64 = 1_000;
 
 impl TopicLog {
     pub(crate) fn roll_over(&mut self, now: Now) {
@@ -37,11 +42,23 @@ impl TopicLog {
         }
     }
 
-    /// See [`managed::Context::set_consumed_age`]. Applies at once.
-    pub fn set_consumed_age(&mut self, now: Now, age: Duration) {
-        self.ledger.context_mut().set_consumed_age(age);
-        self.is_offload_stale = true; // The size of a table's ledgers follows the storage quota too.
-        self.trim_now(now);
+    /// Chooses how soon a consumed or purged ledger is rolled over and freed, by its weight in the tenant's storage quota.
+    pub fn fit_consumed_age(&mut self, env: &TopicEnv<'_>) {
+        let (quota, used) = env.core.storage_quota(self.name.tenant()).unwrap_or((u64::MAX, 0));
+        let options = self.ledger.options();
+        let current_bytes = self.chain().bytes_of(self.chain().last_confirmed().ledger);
+        let age = if used >= quota {
+            CONSUMED_AGE_WHEN_FULL
+        } else if current_bytes >= quota / QUOTA_PARTS {
+            CONSUMED_AGE_WHEN_LARGE
+        } else {
+            ManagedOptions::new(options.region, options.replication).consumed_age_min
+        };
+        if age != options.consumed_age_min {
+            self.ledger.context_mut().set_consumed_age(age);
+            self.is_offload_stale = true; // The size of a table's ledgers follows the storage quota too.
+            self.trim_now(env.now);
+        }
     }
 
     pub(crate) fn set_free_rule(&mut self, now: Now, rule: FreeRule) {

@@ -34,6 +34,7 @@ impl Topic {
     pub fn handle_update_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome, env: &mut TopicEnv<'_>) {
         let DataPath { log, publishing, .. } = &mut self.path;
         self.account.apply_update_outcome(update, outcome, log);
+        log.fit_consumed_age(env);
         // Covers a producer that was being admitted when the tenant reached its limit.
         if !publishing.producers.is_empty() && env.core.check_storage_quota(log.name().tenant()).is_err() {
             self.clients.enforce_storage_quota(&mut self.path, env);
