@@ -211,7 +211,22 @@ pub(crate) fn admit(
     {
         return invalid(format!("stream '{}' cannot delay a delivery; use a delayed exchange", stream.name()));
     }
-    Ok((targets, route.queues.iter().find_map(|name| parts.channels.reply_addresses.get(*name)).copied()))
+    let requester = route.queues.iter().find_map(|name| parts.channels.reply_addresses.get(*name)).copied();
+    if requester.is_some() {
+        check_reply_size(message, env)?;
+    }
+    Ok((targets, requester))
+}
+
+/// A direct reply has no topic that would check it.
+fn check_reply_size(message: &Message, env: &dyn Env) -> Result<()> {
+    let bytes = message.body.len();
+    match env.metadata().message_bytes_max {
+        Some(limit) if bytes > limit as usize => invalid(format!(
+            "a direct reply of {bytes} bytes exceeds maxMessageSize of the tenant, which is {limit}; send smaller messages, or raise it"
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// A message that is too costly to route counts as routable: its publish fails with that error.

@@ -3,7 +3,7 @@
 use super::fixture::{Fixture, admin, from, numbered};
 use crate::queues::limits::PENDING_BYTES_PER_SOURCE_MAX;
 use crate::queues::names::DIRECT_REPLY_TO;
-use crate::queues::{ChannelId, ConsumeSpec, ConsumerHandle, Message, Request};
+use crate::queues::{ChannelId, ConsumeSpec, ConsumerHandle, ErrorKind, Message, Request};
 
 struct Requester {
     channel: ChannelId,
@@ -64,4 +64,15 @@ fn waiting_replies_hold_back_their_sender_until_the_requester_leaves() {
     assert!(!f.with(|vhost, channel, _| vhost.must_wait(channel.client)));
     assert!(f.with(|vhost, _, _| vhost.memory_bytes()) <= idle_bytes);
     assert!(f.host.env.deliveries.is_empty());
+}
+
+#[test]
+fn a_direct_reply_obeys_the_quota_of_the_message_size() {
+    let mut f = Fixture::with_queue(&[]);
+    let requester = send_request(&mut f);
+    f.host.env.metadata.message_bytes_max = Some(7);
+    assert_eq!(f.publish("", numbered(&requester.address, 1)), Err(ErrorKind::PreconditionFailed));
+    f.host.env.metadata.message_bytes_max = Some(8);
+    assert_eq!(f.publish("", numbered(&requester.address, 2)), Ok(true));
+    assert_eq!(f.received(requester.consumer), [2]);
 }
