@@ -85,6 +85,8 @@ pub struct ProducerOptions {
     pub awaits_fsync: bool,
     /// It stays open at the storage quota. Counts only for a host.
     pub checks_storage_quota: bool,
+    /// The session sets it for a service's host, whose copies of a message are not billed as published.
+    pub is_host: bool,
 }
 
 /// In the metadata of a host's producer: at the tenant's storage quota, the host itself refuses all messages but deletions.

@@ -20,6 +20,7 @@ impl ProducerOptions {
             keeps_offsets: metadata.contains_key(KEEPS_OFFSETS),
             awaits_fsync: metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false"),
             checks_storage_quota: metadata.contains_key(CHECKS_STORAGE_QUOTA),
+            is_host: false,
         }
     }
 }

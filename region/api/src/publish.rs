@@ -130,3 +130,9 @@ impl ImportOffsets {
         Self { expected_end: ids.first, first_offset: ids.highest }
     }
 }
+
+/// Whether an entry has the mark [`service::property::COPY`].
+pub fn is_marked_as_copy(body: &[u8]) -> bool {
+    let Ok(labels) = wire::payload::Labels::of_entry(body) else { return false };
+    labels.properties.iter().any(|(name, _)| *name == service::property::COPY)
+}

@@ -20,6 +20,8 @@ pub mod property {
     pub const CLOUD_EVENTS_PREFIX: &str = "ce_";
     /// Precedes what only one protocol needs, as in `meridian.mqtt.qos`. MQTT and AMQP clients neither see nor set these.
     pub const INTERNAL_PREFIX: &str = "meridian.";
+    /// Marks a further copy of a client's message, or one that a service has forwarded. Usage does not count it as published.
+    pub const COPY: &str = "meridian.copy";
     /// The broker's mark of a message that a lost region has sent after a failover.
     const LATE: &str = "meridian.late";
 

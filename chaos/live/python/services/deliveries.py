@@ -85,6 +85,24 @@ def direct_replies_obey_the_rate(cluster: ThreeNodes) -> None:
     expect_usage(tenant, published=61, delivered=61)
 
 
+def a_publish_counts_once_for_all_queues_and_dead_letters(cluster: ThreeNodes) -> None:
+    tenant = Tenant(cluster.nodes[0], "fanout")
+    channel = tenant.amqp()
+    queues = [f"copy-{number}" for number in range(4)]
+    for queue in queues:
+        channel.queue_declare(queue, durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q"})
+        channel.queue_bind(queue, "amq.fanout")
+    for _ in range(3):
+        channel.basic_publish("amq.fanout", "", b"event")
+    for queue in queues:
+        for method, properties, _ in amqp_take(channel, queue, 3, auto_ack=False):
+            assert not properties.headers, properties
+            channel.basic_reject(method.delivery_tag, requeue=False)
+    amqp_take(channel, "q", 12)
+    until("the copies are counted", lambda: tenant.usage()["storedEntries"] >= 24)
+    expect_usage(tenant, published=3, delivered=24)
+
+
 def a_move_and_a_clean_stop_lose_no_delivery(cluster: ThreeNodes) -> None:
     def move(protocol: str) -> None:
         cluster.http("PUT", f"/admin/v2/persistent/{tenant.namespace}/__transaction_{protocol}/unload")
@@ -115,4 +133,5 @@ def a_move_and_a_clean_stop_lose_no_delivery(cluster: ThreeNodes) -> None:
 if __name__ == "__main__":
     nodes = ThreeNodes(sys.argv[1])
     checks = [only_received_messages_are_billed, retained_messages_obey_the_rate_and_delay_no_other_client]
-    run_checks([*checks, direct_replies_obey_the_rate, a_move_and_a_clean_stop_lose_no_delivery], nodes.nodes, nodes)
+    checks += [direct_replies_obey_the_rate, a_publish_counts_once_for_all_queues_and_dead_letters]
+    run_checks([*checks, a_move_and_a_clean_stop_lose_no_delivery], nodes.nodes, nodes)

@@ -70,6 +70,9 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             let mut message = Arc::unwrap_or_clone(message);
             purge::mark_scheduled(queue, &mut message, env.now().wall_ms);
             regions::mark(&queue.definition, &mut message, env);
+            if !parts.outbox.begin_write(job) {
+                message.properties.push((service::property::COPY.to_owned(), String::new()));
+            }
             let ticket = publish::write(
                 &queue.definition.location.topic,
                 message,

@@ -51,6 +51,7 @@ pub(crate) struct Job {
     pub purpose: Purpose,
     pub bytes: usize,
     pub writes_left: usize,
+    has_written: bool,
     /// The first failure. A full queue, which publishers may ignore, hides no other.
     pub error: Option<Error>,
 }
@@ -103,7 +104,8 @@ impl Outbox {
     pub(crate) fn start(&mut self, purpose: Purpose, bytes: usize, writes: usize) -> JobId {
         self.last_job += 1;
         self.bytes += bytes;
-        self.jobs.insert(JobId(self.last_job), Job { purpose, bytes, writes_left: writes, error: None });
+        self.jobs
+            .insert(JobId(self.last_job), Job { purpose, bytes, writes_left: writes, has_written: false, error: None });
         JobId(self.last_job)
     }
 
@@ -115,6 +117,13 @@ impl Outbox {
 
     pub(crate) fn purpose(&self, job: JobId) -> Option<&Purpose> {
         self.jobs.get(&job).map(|job| &job.purpose)
+    }
+
+    /// Records a write. Returns whether it is the first of a client's publish, which is the only one that usage counts.
+    pub(crate) fn begin_write(&mut self, job: JobId) -> bool {
+        let Some(job) = self.jobs.get_mut(&job) else { return false };
+        let is_first = !std::mem::replace(&mut job.has_written, true);
+        is_first && matches!(job.purpose, Purpose::Publish(..))
     }
 
     pub(crate) fn forwarded_from(&self, queue: QueueId) -> impl Iterator<Item = &Entry> {

@@ -16,13 +16,14 @@ use crate::accounting::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcom
 use crate::accounting::sweep::Sweep;
 use crate::log::requests::{ReadResult, Requester};
 use crate::log::{Phase, TopicLog};
+use api::publish::is_marked_as_copy;
 use api::usage::Amount;
 use base::{EntryId, Epoch, LedgerId, Mono, Position, earliest};
 use managed::{Entry, Read, ReadId, TrimHolder};
 use meta_api::{MetaResponse, Write};
 use std::time::Duration;
 use subscription::outflow::{OutflowRecord, OutflowTotals, Span};
-use wire::stored::StoredHead;
+use wire::stored::{EntryFormat, StoredHead};
 
 const DELETE_TIMEOUT: Duration = Duration::from_secs(3);
 pub const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -90,10 +91,10 @@ struct AccountWork {
 }
 
 impl Account {
-    /// Counts an entry that became durable.
-    pub(crate) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64) {
+    /// Counts an entry that became durable. `is_copy`: a service has stored the client's message in another topic too.
+    pub(crate) fn count_stored(&mut self, position: Position, head: &StoredHead, bytes: u64, is_copy: bool) {
         self.pending.position = position;
-        self.count_in(position, head, bytes);
+        self.count_in(position, head, bytes, is_copy);
     }
 
     /// Like [`Self::count_stored`], in a standby. It may get the entries that it has once published a second time.
@@ -109,13 +110,17 @@ impl Account {
         self.is_current() && self.pending.mark.position >= self.pending.position
     }
 
-    fn count_in(&mut self, position: Position, head: &StoredHead, bytes: u64) {
+    fn count_in(&mut self, position: Position, head: &StoredHead, bytes: u64, is_copy: bool) {
         if self.pending.is_state_log {
             return;
         }
         let is_replicated = head.origin.is_some() || self.own_region.is_some_and(|own| position.ledger.region() != own);
-        let sum = if is_replicated { &mut self.pending.replicated } else { &mut self.pending.published };
-        *sum += Amount(head.messages.into(), bytes);
+        let amount = Amount(head.messages.into(), bytes);
+        if is_replicated {
+            self.pending.replicated += amount;
+        } else if !is_copy {
+            self.pending.published += amount;
+        }
     }
 
     pub(crate) fn request_flush(&mut self) {
@@ -300,7 +305,9 @@ impl Account {
         for entry in entries {
             self.measure(entry.position, entry.data.len() as u64, log, env);
             if let Some(head) = StoredHead::decode(&entry.data.head).ok().filter(|_| Some(entry.position) > counted) {
-                self.count_in(entry.position, &head, entry.data.body.len() as u64);
+                // The log does not record which producers were hosts, so the mark is trusted here.
+                let is_copy = head.format == EntryFormat::Pulsar && is_marked_as_copy(&entry.data.body);
+                self.count_in(entry.position, &head, entry.data.body.len() as u64, is_copy);
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::publishing::{AcceptedPublish, Publishing, index_if_delayed};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
-use api::publish::{MessagePublish, Numbering, PublishRequest, SequenceIds};
+use api::publish::{MessagePublish, Numbering, PublishRequest, SequenceIds, is_marked_as_copy};
 use api::txn::Access;
 use context::limits::{Charge, Throttle};
 use context::outbox::TopicEvent;
@@ -57,6 +57,7 @@ impl Publishing {
         let source = Source::Client { key, ids, only, is_transactional: publish.txn.is_some() };
         let Some(Producer { spec, .. }) = self.producers.get(key) else { return Ok(None) };
         let provenance = provenance_of(publish, view, spec);
+        let is_copy = spec.options.is_host && is_marked_as_copy(&request.body);
 
         let mut stored_sequence = None;
         let mut is_conflict = false;
@@ -75,7 +76,9 @@ impl Publishing {
             is_conflict = check.has_name_conflict;
         }
 
-        let entry = NewEntry::new(request.body.clone(), view, provenance, stored_sequence, publish.txn, log, env.core);
+        let mut entry =
+            NewEntry::new(request.body.clone(), view, provenance, stored_sequence, publish.txn, log, env.core);
+        entry.is_copy = is_copy;
         Ok(Some(AcceptedPublish { source, entry, is_conflict }))
     }
 

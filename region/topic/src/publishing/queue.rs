@@ -117,6 +117,7 @@ pub struct PendingEntry {
     late: Option<Box<LateOrigin>>,
     traced: Option<Box<Traced>>,
     txn: Option<TxnId>,
+    is_copy: bool,
 }
 
 #[derive(Debug)]
@@ -244,7 +245,7 @@ impl PublishQueue {
             return Err("this region has a copy of the primary region's log, and cannot add to it".to_owned());
         }
         let head = self.head_for(&entry, log, env);
-        let NewEntry { format, body, batch_index, time_ms, sequence, traced, txn, provenance, .. } = entry;
+        let NewEntry { format, body, batch_index, time_ms, sequence, traced, txn, provenance, is_copy, .. } = entry;
         debug_assert_eq!(matches!(source, Source::Link), head.origin.is_some(), "only links append replicated entries");
 
         let origin_offset = match provenance {
@@ -302,6 +303,7 @@ impl PublishQueue {
             late: late.map(Box::new),
             traced,
             txn,
+            is_copy,
         });
         self.pending.push_back(PendingPublish { source, bytes, charged, stored, since: env.now.mono, on_close: None });
         Ok(())
@@ -472,7 +474,7 @@ impl Publishing {
         };
         // The state comes first, because the responses below read it: the stable position, and the offsets of duplicates.
         log.handle_stored(position, &entry, env);
-        account.count_stored(position, &entry.head, entry.bytes);
+        account.count_stored(position, &entry.head, entry.bytes, stored.is_copy);
         if let Some(traced) = &stored.traced {
             traced.stored(log.name(), position, &entry.head, entry.latency, env);
         }

@@ -230,7 +230,8 @@ impl Producers {
         };
         // After a receipt, the worker acknowledges an input or advances a source.
         options.awaits_fsync |= session.client_version.starts_with(WORKER_CLIENT);
-        options.checks_storage_quota &= env.sessions.is_host(conn);
+        options.is_host = env.sessions.is_host(conn);
+        options.checks_storage_quota &= options.is_host;
         Ok(ProducerSpec {
             key: ProducerKey { conn, producer_id: request.producer_id },
             request_id: request.request_id,

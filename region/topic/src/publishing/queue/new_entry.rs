@@ -20,6 +20,8 @@ pub(crate) struct NewEntry {
     pub traced: Option<Box<Traced>>,
     pub txn: Option<TxnId>,
     pub provenance: Provenance,
+    /// A host's further copy of a client's message.
+    pub is_copy: bool,
 }
 
 /// Where an entry comes from. It decides the entry's offset and timestamp, and whether write caching applies.
@@ -79,6 +81,7 @@ impl NewEntry {
             traced,
             txn,
             provenance,
+            is_copy: false,
         }
     }
 }
