@@ -69,8 +69,7 @@ pub(crate) fn list(
 fn names(scope: &Scope, kind: i8) -> Fallible<BTreeSet<StrBytes>> {
     let scope = scope.clone();
     match kind {
-        TOPIC => metadata::topic_names(&scope)
-            .map(move |names| Ok(names?.into_iter().filter(|name| scope.topic(name).is_ok()).collect())),
+        TOPIC => metadata::topic_names(&scope),
         BROKER => metadata::describe_cluster(&scope, &Default::default())
             .map(|cluster| Ok(cluster.brokers.iter().map(|one| StrBytes::from(one.broker_id.0.to_string())).collect())),
         GROUP => group::names(&scope),

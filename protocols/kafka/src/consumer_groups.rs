@@ -133,9 +133,9 @@ fn match_topics(scope: &Scope, regex: String) -> Fallible<RegexMatch> {
     }
     let scope = scope.clone();
     scope.list(Some(regex.clone())).map(move |event| match event {
-        Some(ClientEvent::NamespaceTopics { is_filtered: false, .. }) => Err(too_complex()),
-        Some(ClientEvent::NamespaceTopics { names, .. }) => {
-            let topics = names.into_iter().flatten().filter(|name| scope.topic(name).is_ok()).collect();
+        Some(ClientEvent::LocalTopics { is_filtered: false, .. }) => Err(too_complex()),
+        Some(ClientEvent::LocalTopics { names, .. }) => {
+            let topics = names.iter().filter(|name| scope.topic(name).is_ok()).map(ToString::to_string).collect();
             Ok(RegexMatch { regex, topics })
         }
         Some(ClientEvent::Rejected { code: ErrorCode::InvalidName, text, .. }) => {

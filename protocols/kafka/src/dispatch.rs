@@ -192,7 +192,10 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
     let version = request.header.version;
     Ok(match header.key {
         ApiKey::ApiVersions => Task::Done(api_versions(request)),
-        ApiKey::Metadata => encoded_or_closed(header, metadata::metadata(scope, request.decode()?, version)),
+        ApiKey::Metadata => match request.decode()? {
+            query if metadata::wants_all(&query, version) => crate::all_topics::respond(scope, header, &query),
+            query => encoded(header, metadata::metadata(scope, query, version)),
+        },
         ApiKey::DescribeTopicPartitions => {
             encoded_or_closed(header, crate::topic_pages::describe(scope, request.decode()?))
         }

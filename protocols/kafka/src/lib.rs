@@ -7,7 +7,7 @@
 //! | `login` | SASL, and the namespace that a login selects |
 //! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
 //! | `throttle` | the throttle time of their responses |
-//! | `metadata`, `topic_pages`, `topics`, `replicas`, `configs`, `acls` | stateless handlers for nodes and topics |
+//! | `metadata`, `all_topics`, `topic_pages`, `topics`, `replicas`, `configs`, `acls` | stateless handlers for nodes and topics |
 //! | `placement`, `reassignments`, `log_dirs`, `quorum` | stateless handlers for operators' tools |
 //! | `offsets`, `epochs`, `records` | stateless handlers for the offsets of a partition |
 //! | `groups`, `consumer_groups`, `commits` | stateless handlers for classic and KIP-848 groups, and their offsets |
@@ -24,6 +24,7 @@
 //! **Tests**  `session/tests.rs`, and stock clients in `chaos/live/python/kafka`.
 
 mod acls;
+mod all_topics;
 mod apis;
 mod client_quotas;
 mod coalescing;

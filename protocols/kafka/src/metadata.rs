@@ -32,6 +32,8 @@ use uuid::Uuid;
 const NO_BROKER: BrokerId = BrokerId(-1);
 const IDS_PER_REGION: u64 = 1_000_000;
 const ANNOUNCEMENT_POLL: Duration = Duration::from_millis(50);
+/// The memory of a name in a set, besides its text.
+const NAME_OVERHEAD_BYTES: usize = 64;
 const GROUP_KEY: i8 = 0;
 const TRANSACTION_KEY: i8 = 1;
 
@@ -202,59 +204,72 @@ pub(crate) fn check_primary(scope: Scope, waited: Duration) -> Task<()> {
     })
 }
 
-/// Fails only if all topics are requested, and cannot be listed.
-pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Fallible<MetadataResponse> {
-    let of_cluster =
-        authorized_operations(scope, request.include_cluster_authorized_operations.then_some(NamedResource::Namespace));
-    let wants_topic_operations = request.include_topic_authorized_operations;
-    let response = brokers_and_topics(scope, request, version);
-    let response = of_cluster
-        .then(|operations| response.map(move |response| Ok(response?.with_cluster_authorized_operations(operations))));
-    if !wants_topic_operations {
-        return response;
-    }
+/// Whether the request is for all topics of the namespace.
+pub(crate) fn wants_all(request: &MetadataRequest, version: i16) -> bool {
+    request.topics.as_ref().is_none_or(|topics| version == 0 && topics.is_empty())
+}
+
+/// Describes the topics that the request names.
+pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {
     let scope = scope.clone();
-    response.and_then(move |mut response| {
-        let topics = std::mem::take(&mut response.topics).into_iter().map(|topic| {
-            let resource = topic.name.as_ref().map(|name| NamedResource::Topic(name.to_string()));
-            authorized_operations(&scope, resource).map(|operations| topic.with_topic_authorized_operations(operations))
-        });
-        Task::all(topics).map(|topics| Ok(response.with_topics(topics)))
+    without_topics(&scope, &request).then(move |(cluster, response)| {
+        // Without duplicates, the response grows no faster than the namespace.
+        let topics = request.topics.into_iter().flatten();
+        let (named, identified): (Vec<_>, Vec<_>) = topics.partition(|one| one.topic_id.is_nil());
+        let names: BTreeSet<_> = named.into_iter().map(|topic| topic.name.unwrap_or_default().0).collect();
+        let ids: BTreeSet<_> = identified.into_iter().map(|topic| topic.topic_id).collect();
+        let find = if request.allow_auto_topic_creation { Scope::existing_or_new } else { Scope::existing };
+        let named = names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster));
+        let identified = ids.into_iter().map(|id| topic_by_id(&scope, id, version, Arc::clone(&cluster)));
+        let topics = Task::all(named.chain(identified));
+        let wants_operations = request.include_topic_authorized_operations;
+        let topics = topics.then(move |topics| with_operations(&scope, topics, wants_operations));
+        topics.map(|topics| response.with_topics(topics))
     })
 }
 
-fn brokers_and_topics(scope: &Scope, request: MetadataRequest, version: i16) -> Fallible<MetadataResponse> {
-    let scope = scope.clone();
-    Cluster::load(&scope).then(move |cluster| {
-        let names_topics = request.topics.as_ref().is_some_and(|topics| !topics.is_empty());
-        let topics = match request.topics.filter(|topics| version > 0 || !topics.is_empty()) {
-            None => all_topics(scope, Arc::clone(&cluster)),
-            Some(topics) => {
-                // Without duplicates, the response grows no faster than the namespace.
-                let (named, identified): (Vec<_>, Vec<_>) = topics.into_iter().partition(|one| one.topic_id.is_nil());
-                let names: BTreeSet<_> = named.into_iter().map(|topic| topic.name.unwrap_or_default().0).collect();
-                let ids: BTreeSet<_> = identified.into_iter().map(|topic| topic.topic_id).collect();
-                let find = if request.allow_auto_topic_creation { Scope::existing_or_new } else { Scope::existing };
-                let named = names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster));
-                let identified = ids.into_iter().map(|id| topic_by_id(&scope, id, version, Arc::clone(&cluster)));
-                Task::all(named.chain(identified)).map(Ok)
-            }
-        };
-        topics.map(move |topics| {
+/// The rest of the response, and the nodes that its topics must refer to.
+pub(crate) fn without_topics(scope: &Scope, request: &MetadataRequest) -> Task<(Arc<Cluster>, MetadataResponse)> {
+    let resource = request.include_cluster_authorized_operations.then_some(NamedResource::Namespace);
+    let names_topics = request.topics.as_ref().is_some_and(|topics| !topics.is_empty());
+    let cluster = Cluster::load(scope);
+    authorized_operations(scope, resource).then(move |operations| {
+        cluster.map(move |cluster| {
             let extra = cluster.extra.iter().chain(cluster.down.iter().filter(|_| names_topics));
-            Ok(MetadataResponse::default()
+            let response = MetadataResponse::default()
                 .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker).chain(extra).cloned().collect())
                 .with_cluster_id(Some(cluster.id.clone()))
                 .with_controller_id(cluster.own)
-                .with_topics(topics?))
+                .with_cluster_authorized_operations(operations);
+            (cluster, response)
         })
     })
 }
 
-/// A role that may not list the namespace sees no topics, as in Kafka.
+/// Adds the caller's authorized operations if they are wanted.
+pub(crate) fn with_operations(
+    scope: &Scope,
+    topics: Vec<MetadataResponseTopic>,
+    is_wanted: bool,
+) -> Task<Vec<MetadataResponseTopic>> {
+    if !is_wanted {
+        return Task::Done(topics);
+    }
+    Task::all(topics.into_iter().map(|topic| {
+        let resource = topic.name.as_ref().map(|name| NamedResource::Topic(name.to_string()));
+        authorized_operations(scope, resource).map(|operations| topic.with_topic_authorized_operations(operations))
+    }))
+}
+
+/// The names that are valid in Kafka. A role that may not list the namespace sees no topics, as in Kafka.
 pub(crate) fn topic_names(scope: &Scope) -> Fallible<BTreeSet<StrBytes>> {
-    scope.list(None).map(|event| match event {
-        Some(ClientEvent::NamespaceTopics { names, .. }) => Ok(names.into_iter().flatten().map(Into::into).collect()),
+    let scope = scope.clone();
+    scope.list(None).map(move |event| match event {
+        Some(ClientEvent::LocalTopics { names, .. }) => {
+            scope.listing_bytes.add(names.iter().map(|name| NAME_OVERHEAD_BYTES + name.len()).sum());
+            let valid = names.into_iter().filter(|name| scope.topic(name).is_ok());
+            Ok(valid.map(|name| name.to_string().into()).collect())
+        }
         Some(ClientEvent::Rejected { code: api::event::ErrorCode::Unauthorized, .. }) => Ok(BTreeSet::new()),
         other => Err(scope::rejection(other)),
     })
@@ -264,13 +279,6 @@ pub(crate) fn topic_names(scope: &Scope) -> Fallible<BTreeSet<StrBytes>> {
 pub(crate) fn is_listed(topic: &MetadataResponseTopic) -> bool {
     let hidden = [Code::InvalidTopicException, Code::UnknownTopicOrPartition, Code::TopicAuthorizationFailed];
     hidden.iter().all(|kind| kind.code() != topic.error_code)
-}
-
-fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Fallible<Vec<MetadataResponseTopic>> {
-    topic_names(&scope).and_then(move |names| {
-        let described = Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name, &cluster)));
-        described.map(|topics| Ok(topics.into_iter().filter(is_listed).collect()))
-    })
 }
 
 fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> Task<MetadataResponseTopic> {
@@ -287,7 +295,11 @@ fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> 
     })
 }
 
-fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluster>) -> Task<MetadataResponseTopic> {
+pub(crate) fn topic(
+    found: Fallible<(TopicName, u32)>,
+    name: StrBytes,
+    cluster: &Arc<Cluster>,
+) -> Task<MetadataResponseTopic> {
     let response = MetadataResponseTopic::default().with_name(Some(name.into()));
     let cluster = Arc::clone(cluster);
     let found =

@@ -2,6 +2,7 @@
 
 use crate::metadata;
 use crate::scope::{Fallible, Scope};
+use crate::task::Task;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -27,12 +28,21 @@ impl Placement {
         let is_selective = selected.is_some();
         let mut wanted = BTreeMap::<TopicName, BTreeSet<i32>>::new();
         selected.into_iter().flatten().for_each(|(name, indexes)| wanted.entry(name).or_default().extend(indexes));
-        let names = wanted.keys().map(|name| MetadataRequestTopic::default().with_name(Some(name.clone())));
-        let query = MetadataRequest::default()
-            .with_topics(is_selective.then(|| names.collect()))
-            .with_allow_auto_topic_creation(false);
-        metadata::metadata(scope, query, MetadataRequest::VERSIONS.max).map(move |found| {
-            let found = found?;
+        let scope = scope.clone();
+        let names = if is_selective {
+            Task::Done(Ok(wanted.keys().map(|name| name.0.clone()).collect()))
+        } else {
+            metadata::topic_names(&scope)
+        };
+        let found = names.and_then(move |names| {
+            let topics = names.into_iter().map(|name| MetadataRequestTopic::default().with_name(Some(name.into())));
+            let query =
+                MetadataRequest::default().with_topics(Some(topics.collect())).with_allow_auto_topic_creation(false);
+            metadata::metadata(&scope, query, MetadataRequest::VERSIONS.max).map(Ok)
+        });
+        found.map(move |found| {
+            let mut found = found?;
+            found.topics.retain(|topic| is_selective || metadata::is_listed(topic));
             let topics = found.topics.into_iter().map(|topic| {
                 let name = topic.name.unwrap_or_default();
                 let mut all: Partitions =

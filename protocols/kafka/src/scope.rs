@@ -14,6 +14,7 @@ use base::{Domain, NamespaceName, TopicName};
 use kafka_protocol::ResponseError as Code;
 use serde_json::Value;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -40,6 +41,25 @@ pub(crate) struct Scope {
     pub listener: Option<Arc<str>>,
     /// The node's `maxMessageSize`.
     pub message_bytes_max: u32,
+    pub listing_bytes: ListingBytes,
+}
+
+/// The memory that the request in progress holds for a list of all topics, which the connection's tenant is charged for.
+#[derive(Clone, Default)]
+pub(crate) struct ListingBytes(Arc<AtomicUsize>);
+
+impl ListingBytes {
+    pub(crate) fn get(&self) -> usize {
+        self.0.load(Relaxed)
+    }
+
+    pub(crate) fn add(&self, bytes: usize) {
+        self.0.fetch_add(bytes, Relaxed);
+    }
+
+    pub(crate) fn clear(&self) {
+        self.0.store(0, Relaxed);
+    }
 }
 
 pub(crate) fn is_name_byte(byte: u8) -> bool {

@@ -18,7 +18,7 @@ use crate::errors::{self, Error};
 use crate::forwarded::ForwardedAck;
 use crate::frame::{Header, LENGTH_BYTES, OWN_BUFFER_BYTES, Request, Response};
 use crate::login::{Login, MECHANISMS, Mechanism, SaslStep};
-use crate::scope::Scope;
+use crate::scope::{ListingBytes, Scope};
 use crate::task::{AdminReply, Effect, Output, Reply};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
@@ -155,6 +155,11 @@ impl Session {
         (&mut self.input, room)
     }
 
+    /// The memory of a list of all topics, from the listing until its response is written.
+    pub fn listing_bytes(&self) -> usize {
+        self.dispatcher.as_ref().map_or(0, |dispatcher| dispatcher.scope.listing_bytes.get())
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         match (&self.phase, &self.dispatcher) {
             (Phase::Closed, _) => None,
@@ -254,6 +259,9 @@ impl Session {
     /// (I2), or the node has paused the connection. Returns the effects, and whether another call would do more.
     pub fn advance(&mut self, now: Mono, may_start: bool) -> (Vec<Effect>, bool) {
         self.coalescer.expire(now);
+        if let Some(dispatcher) = self.dispatcher.as_ref().filter(|dispatcher| may_start && dispatcher.is_ready()) {
+            dispatcher.scope.listing_bytes.clear();
+        }
         let mut has_started = may_start && self.start_request(now);
         if let Some(dispatcher) = &mut self.dispatcher {
             has_started |= dispatcher.publish_next(&mut self.out);
@@ -443,7 +451,9 @@ impl Session {
         let Connection { local, peer_host, is_tls, message_bytes_max, .. } = self.connection.clone();
         let authorization = authorization.map(Into::into);
         let listener = self.listener.clone();
-        let scope = Scope { namespace, authorization, local, peer_host, is_tls, listener, message_bytes_max };
+        let listing_bytes = ListingBytes::default();
+        let scope =
+            Scope { namespace, authorization, local, peer_host, is_tls, listener, message_bytes_max, listing_bytes };
         let request = match &self.dispatcher {
             Some(dispatcher) if !dispatcher.scope.is_renewed_by(&scope) => {
                 let reason =

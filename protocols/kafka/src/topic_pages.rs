@@ -36,8 +36,7 @@ pub(crate) fn describe(
             .with_allow_auto_topic_creation(false)
             .with_include_topic_authorized_operations(true);
         let next = names.next().map(|name| Cursor::default().with_topic_name(name.into()));
-        metadata::metadata(&scope, query, MetadataRequest::VERSIONS.max).map(move |found| {
-            let mut found = found?;
+        metadata::metadata(&scope, query, MetadataRequest::VERSIONS.max).map(move |mut found| {
             found.topics.retain(|topic| !wants_all || metadata::is_listed(topic));
             if let Some(first) = found.topics.first_mut().filter(|first| first.name.as_ref() == Some(&start.topic_name))
             {

@@ -112,6 +112,7 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
         ClientEvent::Txn(response) => send(&crate::transactions::response(*response)),
         // Responses to requests that only API clients make.
         ClientEvent::Topics(_)
+        | ClientEvent::LocalTopics { .. }
         | ClientEvent::Connected
         | ClientEvent::SessionLifetime(_)
         | ClientEvent::ScramVerifiers(_)

@@ -50,6 +50,7 @@ impl ClientEvent {
             | Self::Lookup { .. }
             | Self::Topics(_)
             | Self::NamespaceTopics { .. }
+            | Self::LocalTopics { .. }
             | Self::WatchStarted { .. }
             | Self::WatchUpdate { .. }
             | Self::Layout { .. }

@@ -11,7 +11,9 @@ use crate::stats::ConsumerStats;
 use crate::txn::TxnActionKind;
 use base::{Entry, NodeId, Position, RegionName, TopicName, TxnId};
 use bytes::Bytes;
+use std::collections::BTreeSet;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::time::Duration;
 pub use wire::commands::BrokerUrls;
 use wire::pulsar::Schema;
@@ -142,6 +144,12 @@ pub enum ClientEvent {
         request_id: u64,
         names: Option<Vec<String>>,
         hash: String,
+        is_filtered: bool,
+    },
+    /// The same for [`crate::request::ListingStyle::LocalTopics`]. The set is moved, because a copy would take a long step.
+    LocalTopics {
+        request_id: u64,
+        names: BTreeSet<Arc<str>>,
         is_filtered: bool,
     },
     /// The response to `WatchTopics`. `names` is empty if the client's list is current.
@@ -339,6 +347,7 @@ impl ClientEvent {
             | Self::ConsumerStats { request_id, .. }
             | Self::LastMessage { request_id, .. }
             | Self::AuthorizedOperations { request_id, .. }
+            | Self::LocalTopics { request_id, .. }
             | Self::NamespaceTopics { request_id, .. } => Some(*request_id),
             Self::ProducerReady(ready) => Some(ready.request_id),
             Self::FoundTopic(found) => Some(found.request_id),

@@ -419,3 +419,39 @@ fn a_listing_that_fails_closes_the_connection_instead_of_showing_no_topics() {
     };
     assert!(matches!(last, Effect::Close(Some(reason)) if reason == "not now"));
 }
+
+#[test]
+fn all_topics_are_described_in_slices_and_charged_until_the_response_is_written() {
+    let mut session = active();
+    let names: std::collections::BTreeSet<Arc<str>> = (0..1_000).map(|number| format!("t{number}").into()).collect();
+    let mut effects =
+        std::collections::VecDeque::from(send(&mut session, &frame(ApiKey::Metadata, 1, &(-1_i32).to_be_bytes())));
+    let refusal = |request_id| ClientEvent::Rejected { request_id, code: ErrorCode::NotReady, text: String::new() };
+    let mut started = 0;
+    let mut finished = 0;
+    let response = loop {
+        let reply = match effects.pop_front().unwrap() {
+            Effect::Request(ClientRequest::ListNodes { request_id, .. }) => refusal(request_id),
+            Effect::Request(ClientRequest::ListNamespace(request)) => {
+                ClientEvent::LocalTopics { request_id: request.request_id, names: names.clone(), is_filtered: false }
+            }
+            Effect::Request(ClientRequest::GetPartitions { request_id, .. }) => {
+                started += 1;
+                ClientEvent::Partitions { request_id, outcome: Ok(0), is_kafka: true }
+            }
+            Effect::Request(ClientRequest::FindTopic { request_id, .. }) => {
+                finished += 1;
+                refusal(request_id)
+            }
+            Effect::Write(response) => break response,
+            other => panic!("{other:?}"),
+        };
+        assert!(started - finished <= 256, "AllTopics I1");
+        effects.extend(event(&mut session, reply));
+    };
+    assert_eq!(finished, names.len());
+    session.advance(NOW, false);
+    assert!(session.listing_bytes() > response.len(), "AllTopics I1");
+    session.advance(NOW, true);
+    assert_eq!(session.listing_bytes(), 0);
+}

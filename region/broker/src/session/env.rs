@@ -42,7 +42,7 @@ impl SessionEnv<'_> {
         self.reject_connection(conn, ErrorCode::Failed, &format!("malformed frame: {reason}"));
     }
 
-    /// Charges a partly received request, and closes its connection if the tenant has no memory for it.
+    /// Charges a partly received request or a large listing, and closes its connection if the tenant has no memory for it.
     pub(crate) fn charge_buffer(&mut self, conn: ConnId, bytes: usize) {
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         let idle_bytes = session.idle_bytes();

@@ -268,9 +268,8 @@ impl Listings {
             if !found.advance(conn, env, usize::MAX) {
                 return Ok(None);
             }
-            env.router.out.work.add(found.names.len() as u64);
-            let names = Some(found.names.iter().map(ToString::to_string).collect());
-            return Ok(Some(ClientEvent::NamespaceTopics { request_id, names, hash: String::new(), is_filtered }));
+            let names = std::mem::take(&mut found.names);
+            return Ok(Some(ClientEvent::LocalTopics { request_id, names, is_filtered }));
         }
         // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
         let sendable = env.router.core.options.message_bytes_max;

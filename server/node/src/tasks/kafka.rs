@@ -216,8 +216,9 @@ impl KafkaTask {
 
     fn reason_to_close(&mut self, now: Mono) -> Option<&'static str> {
         let Some(drain) = &mut self.drain else {
+            let listing_bytes = self.session.listing_bytes();
             let (buffer, _) = self.session.input();
-            let report = self.reporter.update(self.conn, buffer.len());
+            let report = self.reporter.update(self.conn, buffer.len() + listing_bytes);
             self.calls.extend(report.map(|input| ShardCall::Input(Input::Client(input))));
             return self.memory.resize(now, buffer.len()).err();
         };

@@ -349,6 +349,6 @@ fn local_topics_are_listed_once_each_and_beyond_the_size_of_a_frame() {
         known_hash: None,
     };
     let events = request(&mut fixture, 1, ClientRequest::ListNamespace(Box::new(list)));
-    let [ClientEvent::NamespaceTopics { names: Some(names), .. }] = &events[..] else { panic!("{events:?}") };
-    assert_eq!(*names, expected);
+    let [ClientEvent::LocalTopics { names, .. }] = &events[..] else { panic!("{events:?}") };
+    assert_eq!(Vec::from_iter(names.iter().map(ToString::to_string)), expected);
 }
