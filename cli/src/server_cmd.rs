@@ -51,7 +51,7 @@ pub(crate) struct ServerArgs {
     #[arg(long, value_name = "SIZE")]
     memory_limit: Option<String>,
     /// TOML file with sections [server], [resources], [storage], [node], [topics], [rates], [admin], [deduplication],
-    /// [replication], [auth], [tls], [encryption], [offload], [audit], [metrics], [tracing] and [worker]
+    /// [replication], [auth], [tls], [encryption], [offload], [audit], [metrics], [limits], [tracing] and [worker]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A Pulsar broker.conf or standalone.conf; unknown keys are listed once in the log

@@ -102,6 +102,15 @@ groups:
           summary: 'The metadata store of region {{ $labels.cluster }} is over 98% full'
           remedy: >-
             At the limit, publishing and new topics are refused. Shorten retention, consume backlogs or delete topics, and confirm with `meridian doctor --running`.
+      - alert: MeridianLimitNear
+        expr: max by (cluster, limit) (meridian_limit_used_percent) >= 80
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Region {{ $labels.cluster }} has used 80% of the limit {{ $labels.limit }}'
+          remedy: >-
+            Release unused objects, or raise the setting in [limits]. `meridian doctor --running` names the node, and its log names the holder.
       - alert: MeridianCertificateEnding
         # The last twentieth of a region's ten years is half a year.
         expr: >-

@@ -158,6 +158,21 @@ tests:
               summary: The metadata store of region east is over 98% full
               remedy: At the limit, publishing and new topics are refused. Shorten retention, consume backlogs or delete topics, and confirm with `meridian doctor --running`.
 
+  - name: a limit that is nearly reached
+    interval: 1m
+    input_series:
+      - {series: 'meridian_limit_used_percent{cluster="east", instance="a", limit="amqp_queues"}', values: 80x20}
+      - {series: 'meridian_limit_used_percent{cluster="east", instance="a", limit="revocations"}', values: 79x20}
+    alert_rule_test:
+      - {alertname: MeridianLimitNear, eval_time: 9m}
+      - alertname: MeridianLimitNear
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, limit: amqp_queues}
+            exp_annotations:
+              summary: Region east has used 80% of the limit amqp_queues
+              remedy: Release unused objects, or raise the setting in [limits]. `meridian doctor --running` names the node, and its log names the holder.
+
   - name: a certificate that has two weeks and five minutes left
     interval: 1m
     input_series:

@@ -11,6 +11,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::object_limits::{LimitValues, ObjectLimits};
 use base::{Mono, TenantName};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -143,6 +144,7 @@ struct Pool {
     tenants: AtomicU64,
     /// At the last review, the region had no second tenant to keep room for.
     is_unshared: AtomicBool,
+    limits: ObjectLimits,
 }
 
 impl Pool {
@@ -200,6 +202,11 @@ impl Account {
         let mut charge = Charge { account: self.clone(), kind, memory: 0, rows: 0 };
         charge.set(bytes);
         charge
+    }
+
+    /// Those of the process.
+    pub fn limits(&self) -> &ObjectLimits {
+        &self.0.pool.limits
     }
 
     pub fn used(&self) -> u64 {
@@ -380,8 +387,17 @@ pub struct Accounts {
 impl Accounts {
     /// The pool leaves a quarter of the node's limit to caches and buffers.
     pub fn new(memory_limit_bytes: u64) -> Self {
-        let pool = Pool { size: Some(memory_limit_bytes / 4 * 3), ..Pool::default() };
+        Self::with_limits(memory_limit_bytes, LimitValues::default())
+    }
+
+    pub fn with_limits(memory_limit_bytes: u64, values: LimitValues) -> Self {
+        let pool =
+            Pool { size: Some(memory_limit_bytes / 4 * 3), limits: ObjectLimits::new(values), ..Pool::default() };
         Self { pool: Arc::new(pool), by_tenant: Arc::default() }
+    }
+
+    pub fn limits(&self) -> &ObjectLimits {
+        &self.pool.limits
     }
 
     pub fn of(&self, tenant: &TenantName) -> Account {

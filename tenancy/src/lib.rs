@@ -10,6 +10,7 @@ pub mod accounts;
 pub mod acl;
 pub mod keys;
 pub mod lineage;
+pub mod object_limits;
 pub mod region_removal;
 pub mod service;
 

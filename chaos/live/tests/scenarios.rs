@@ -33,6 +33,8 @@ const QUICK: &[Scenario] = &[
     waiting("services/tenant_quotas.py", 12),
     // At its storage or memory quota, a tenant can still drain and delete with every protocol.
     waiting("services/draining.py", 25),
+    // The metric, the log and `doctor` warn before a limit is reached.
+    waiting("operations/limits.py", 15),
 ];
 
 /// For `cargo xtask merge-check`: a short scenario for each other feature. Together they take about five minutes on two cores.

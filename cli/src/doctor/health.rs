@@ -1,5 +1,6 @@
 //! Health checks of a running region. A *problem* means that clients are rejected, or that one more failure loses data.
 
+mod limits;
 mod losses;
 
 use super::region::{Facts, Member, NodeReport, UnusedPolicy};
@@ -48,6 +49,7 @@ pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     found.extend(volumes(facts));
     found.extend(metadata(facts));
     found.extend(memory(facts));
+    found.extend(limits::evaluate(facts));
     found.extend(shards(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
@@ -517,7 +519,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 39] = [
+        let rows: [Row; 42] = [
             (|_| (), &[], ""),
             (|f| (1..=2).for_each(|id| of(f, id).store = Ok(Some(server::preflight::StoreReport { prefix: Some(id.to_string()), ..Default::default() }))), &[(Warning, "offload")], "prefixes: '1', '2'"),
             (|f| of(f, 1).store = Ok(Some(server::preflight::StoreReport { warnings: vec!["has versioning".into()], ..Default::default() })), &[(Note, "offload")], "has versioning"),
@@ -533,6 +535,9 @@ mod tests {
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
             (|f| add_metric(f, "meridian_memory_pressure{} 1\nmeridian_memory_resident_bytes{} 9e8\nmeridian_memory_limit_bytes{} 1e9"), &[(Warning, "memory")], "node 1 uses 858 of 953 MiB"),
+            (|f| add_metric(f, "meridian_limit_used_percent{limit=\"amqp_queues\"} 79"), &[], ""),
+            (|f| add_metric(f, "meridian_limit_used_percent{cluster=\"east\",limit=\"amqp_queues\"} 80"), &[(Warning, "limits")], "80% of the limit amqp_queues"),
+            (|f| add_metric(f, "meridian_limit_used_percent{limit=\"revocations\"} 100"), &[(Problem, "limits")], "raise [limits] revocations"),
             (|f| add_metric(f, "meridian_shard_saturated{shard=\"0\"} 1"), &[(Warning, "shards")], "with more --shards"),
             (|f| add_metric(f, "meridian_shard_saturated{shard=\"0\"} 0\nmeridian_shard_saturated{shard=\"1\"} 1"), &[(Warning, "shards")], "shard 1 of node 1"),
             (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries are under-replicated"),

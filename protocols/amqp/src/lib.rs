@@ -11,7 +11,7 @@ mod v091;
 mod v1;
 mod vhost_names;
 
-pub use queues::{OBJECTS_MAX, topic_in};
+pub use queues::{LIST_LIMITS, topic_in};
 pub use server::definitions::{check_definitions, declaration_of, is_server_named};
 pub use v091::client;
 pub use vhost_names::{namespace_of, virtual_host_of};

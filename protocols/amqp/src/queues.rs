@@ -90,7 +90,7 @@ pub(crate) use cloud_events::Dialect;
 pub(crate) use commit::CommitCheck;
 pub(crate) use error::{Error, ErrorKind};
 pub(crate) use host::VirtualHost;
-pub use limits::OBJECTS_MAX;
+pub use limits::LIST_LIMITS;
 pub(crate) use limits::VALUE_DEPTH_MAX;
 pub(crate) use mapping::encode as encode_stored;
 pub(crate) use merge::merge_definitions;

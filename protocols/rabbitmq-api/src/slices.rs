@@ -6,6 +6,7 @@ use crate::session::{BODY_BYTES_MAX, Session, Vhost};
 use base::NamespaceName;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::object_limits::{LimitValues, ObjectLimit};
 
 const SLICE_BYTES_MAX: usize = BODY_BYTES_MAX / 4;
 /// Half of the memory of compiled policies that a service takes in one request.
@@ -57,8 +58,14 @@ fn policy_bytes(policy: &str, namespace: &NamespaceName) -> u64 {
     report.ok().and_then(|report| report["needs"]["memoryBytes"].as_u64()).unwrap_or(INVALID_POLICY_BYTES)
 }
 
-fn too_many(list: &str, count: u64, max: usize) -> Error {
-    Error::invalid(format!("it would have {count} {list}, but a virtual host may have {max}; import fewer"))
+/// The default applies if the service is not running, or has an older version.
+fn check_count(list: &str, limit: ObjectLimit, count: u64, summary: &Value) -> Result<()> {
+    let max = summary["limits"][list].as_u64().unwrap_or(LimitValues::default()[limit] as u64);
+    if count <= max {
+        return Ok(());
+    }
+    let remedy = format!("import fewer at a time, or raise [limits] {}", limit.key());
+    Err(Error::invalid(format!("it would have {count} {list}, but a virtual host may have {max}; {remedy}")))
 }
 
 async fn send(session: &Session, vhost: &Vhost, body: &Value, is_dry_run: bool) -> Result<Value> {
@@ -76,7 +83,7 @@ impl Report {
     /// `has_ends`: the request had bindings, and objects that another one has counted.
     fn add(&mut self, own: &Value, has_ends: bool) {
         self.warnings.extend(items(&own["warnings"]).iter().map(|one| text(one).to_owned()));
-        for (list, _) in amqp::OBJECTS_MAX.into_iter().filter(|(list, _)| !has_ends || *list == "bindings") {
+        for (list, _) in amqp::LIST_LIMITS.into_iter().filter(|(list, _)| !has_ends || *list == "bindings") {
             *self.counts.entry(list).or_default() += own["new"][list].as_u64().unwrap_or(0);
         }
         let memory_bytes = if has_ends { &own["new"]["bindingBytes"] } else { &own["needs"]["memoryBytes"] };
@@ -124,19 +131,14 @@ impl Objects {
     }
 
     /// A small file is one slice, which the service undoes if it fails. Otherwise each slice has objects of one list.
-    fn slices(&self, namespace: &NamespaceName) -> Result<Vec<Slice<'_>>> {
+    fn slices(&self, namespace: &NamespaceName) -> Vec<Slice<'_>> {
         let policies = self.list("policies");
-        if let Some((list, max)) =
-            amqp::OBJECTS_MAX.into_iter().find(|own| own.0 == "policies" && policies.len() > own.1)
-        {
-            return Err(too_many(list, policies.len() as u64, max));
-        }
         let compiled = Vec::from_iter(policies.iter().map(|policy| policy_bytes(policy, namespace)));
         let objects_of = |list: &'static str| self.list(list).iter().map(move |object| (list, object.as_str()));
         let lists = SECTIONS.map(|section| section.0);
         let bytes: usize = self.lists.values().flatten().map(String::len).sum();
         if bytes <= SLICE_BYTES_MAX && compiled.iter().sum::<u64>() <= SLICE_POLICY_BYTES_MAX {
-            return Ok(vec![Slice { objects: lists.into_iter().flat_map(objects_of).collect(), ..Slice::default() }]);
+            return vec![Slice { objects: lists.into_iter().flat_map(objects_of).collect(), ..Slice::default() }];
         }
         let mut slices = Vec::new();
         for list in lists {
@@ -158,7 +160,7 @@ impl Objects {
             }
             slices.extend((!slice.objects.is_empty()).then_some(slice));
         }
-        Ok(slices)
+        slices
     }
 
     fn body<'a>(&self, objects: impl Iterator<Item = &'a Object<'a>>) -> Value {
@@ -169,8 +171,10 @@ impl Objects {
 
     /// Stops at the first slice with an error. `summary` is that of the service; unless it runs, this does not start it.
     pub(crate) async fn check(&self, session: &Session, vhost: &Vhost, summary: &Value) -> Result<Report> {
+        // Before they are compiled.
+        check_count("policies", ObjectLimit::AmqpPolicies, self.list("policies").len() as u64, summary)?;
         let mut report = Report::default();
-        for slice in self.slices(&vhost.namespace)? {
+        for slice in self.slices(&vhost.namespace) {
             let body = self.body(slice.ends.iter().chain(&slice.objects));
             let own = if summary["queues"].is_number() {
                 send(session, vhost, &body, true).await?
@@ -180,18 +184,17 @@ impl Objects {
             };
             report.add(&own, !slice.ends.is_empty());
         }
-        for (list, max) in amqp::OBJECTS_MAX {
+        for (list, limit) in amqp::LIST_LIMITS {
             let new = report.counts.get(list).copied().unwrap_or(0);
-            let count = summary[list].as_u64().unwrap_or(0) + new;
-            if new > 0 && count > max as u64 {
-                return Err(too_many(list, count, max));
+            if new > 0 {
+                check_count(list, limit, summary[list].as_u64().unwrap_or(0) + new, summary)?;
             }
         }
         Ok(report)
     }
 
     pub(crate) async fn apply(&self, session: &Session, vhost: &Vhost) -> Result<()> {
-        for slice in self.slices(&vhost.namespace)? {
+        for slice in self.slices(&vhost.namespace) {
             send(session, vhost, &self.body(slice.objects.iter()), false).await?;
         }
         Ok(())
@@ -221,7 +224,7 @@ mod tests {
             );
         }
         let mut report = Report::default();
-        let slices = objects.slices(&namespace).unwrap();
+        let slices = objects.slices(&namespace);
         for slice in &slices {
             let body = objects.body(slice.ends.iter().chain(&slice.objects));
             assert!(body.to_string().len() < SLICE_BYTES_MAX + 1_000);

@@ -48,6 +48,7 @@ use context::outbox::{Discarded, Outbox, TopicEvent};
 use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
+use tenancy::object_limits::LimitUsage;
 use topic::settings::SharedSettings;
 
 /// One node's broker.
@@ -78,6 +79,7 @@ pub struct Broker {
     barriers: Barriers,
     failover: Failover,
     txn_routing: TxnRouting,
+    limit_usage: LimitUsage,
 }
 
 /// The broker's router, and the components that reach topics through it.
@@ -104,6 +106,7 @@ impl Broker {
         Self {
             out: Outbox::with_listeners(core.refresh_listeners()),
             sessions: Sessions::new(core.accounts.clone()),
+            limit_usage: core.accounts.limits().register("this node".to_owned()),
             core,
             clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             ingress: Ingress::new(pending),

@@ -23,6 +23,7 @@ pub use message::{Message, MessageId, Received, Stamp, property};
 pub use table::{Change, Table, Version};
 pub use tenancy::accounts::{Account, AccountQuotas, Charge, Growth, MemoryKind};
 pub use tenancy::acl;
+pub use tenancy::object_limits::{LimitUsage, LimitValues, ObjectLimit};
 pub use tenancy::service::{
     Access, Action, FilterRule, Kind, MQTT_PEERS_TOPIC, MQTT_TOPIC, Metadata, Permissions, Shard, queue_names,
 };

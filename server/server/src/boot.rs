@@ -343,6 +343,7 @@ fn spawn_size_monitors(
 ) {
     let resources = config.resources();
     task::spawn(pool, "saturation", saturation::watch(resources.cores, resources.shards, metrics.clone()));
+    task::spawn(pool, "limits", crate::metrics::limits::export(accounts.clone(), metrics.clone()));
     task::spawn(pool, "memory", memory::watch(resources, shards.clone(), accounts, metrics.clone()));
     task::spawn(pool, "history", crate::sampler::sample(shards.first().clone()));
     task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));

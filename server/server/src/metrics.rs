@@ -4,11 +4,12 @@
 //! `/metrics`.
 //!
 //! **Invariants**
-//! - I1  a metric whose samples are set one by one has at most [`LABELS_MAX`] label sets.
+//! - I1  a metric whose samples are set one by one has at most [`ObjectLimit::MetricSeries`] label sets.
 //!
 //! **Out of scope**  The node's metrics (`admin::metrics`). No name may be in both: Prometheus rejects a duplicate family.
 
 mod encoding;
+pub(crate) mod limits;
 pub(crate) mod metadata;
 mod process;
 pub(crate) mod saturation;
@@ -29,10 +30,9 @@ pub(crate) use shards::ShardMetrics;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::{Arc, Mutex, PoisonError};
+use tenancy::object_limits::{LimitValues, ObjectLimit};
 use tokio::sync::Semaphore;
 
-/// Maximum label sets per metric, a guard against unbounded cardinality.
-const LABELS_MAX: usize = 1000;
 /// Reports rendered concurrently, each on its own thread; further ones wait.
 const WRITERS_MAX: usize = 4;
 
@@ -45,12 +45,15 @@ struct Family {
     help: &'static str,
     /// Values by their formatted label set.
     samples: BTreeMap<String, f64>,
+    /// Its samples are set one by one (I1).
+    is_limited: bool,
 }
 
 /// A cheap handle to the metric registry.
 #[derive(Clone, Debug)]
 pub(crate) struct ServerMetrics {
     cluster: Arc<str>,
+    series_max: usize,
     families: Arc<Mutex<BTreeMap<&'static str, Family>>>,
     scrapes: ScrapeLimiter,
     writers: Arc<Semaphore>,
@@ -62,12 +65,17 @@ impl ServerMetrics {
     pub(crate) fn new(cluster: &RegionName) -> Self {
         Self {
             cluster: Arc::from(cluster.as_str()),
+            series_max: LimitValues::default()[ObjectLimit::MetricSeries],
             families: Arc::default(),
             scrapes: ScrapeLimiter::default(),
             writers: Arc::new(Semaphore::new(WRITERS_MAX)),
             process: Process::default(),
             shards: Arc::default(),
         }
+    }
+
+    pub(crate) fn with_limits(self, limits: &LimitValues) -> Self {
+        Self { series_max: limits[ObjectLimit::MetricSeries], ..self }
     }
 
     /// Also measures the process's resource usage from now on. `network_gbps` overrides the detected network speed.
@@ -115,7 +123,7 @@ impl ServerMetrics {
     ) {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
         let samples = samples.map(|(labels, value)| (self.format_labels(&labels), value as f64));
-        let family = Family { kind, help, samples: samples.collect() };
+        let family = Family { kind, help, samples: samples.collect(), is_limited: false };
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
         if family.samples.is_empty() {
             families.remove(name)
@@ -139,12 +147,21 @@ impl ServerMetrics {
     ) {
         let written = self.format_labels(labels);
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
-        let samples =
-            &mut families.entry(name).or_insert_with(|| Family { kind, help, samples: BTreeMap::new() }).samples;
-        if samples.len() < LABELS_MAX || samples.contains_key(&written) {
+        let samples = &mut families
+            .entry(name)
+            .or_insert_with(|| Family { kind, help, samples: BTreeMap::new(), is_limited: true })
+            .samples;
+        if samples.len() < self.series_max || samples.contains_key(&written) {
             let value = samples.entry(written).or_default(); // I1
             *value = change(*value);
         }
+    }
+
+    /// The series of the metric that is nearest to its limit (I1).
+    fn most_series(&self) -> usize {
+        let families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
+        let limited = families.values().filter(|family| family.is_limited);
+        limited.map(|family| family.samples.len()).max().unwrap_or(0)
     }
 
     /// The value of a metric without labels; 0 until it is set.
@@ -224,9 +241,9 @@ mod tests {
     #[test]
     fn label_cardinality_is_limited() {
         let metrics = ServerMetrics::new(&RegionName::parse("east").unwrap());
-        for index in 0..2 * LABELS_MAX {
+        for index in 0..2 * metrics.series_max {
             metrics.gauge("meridian_a", "Help.", &[("n", &index.to_string())], 1.0);
         }
-        assert_eq!(metrics.text().lines().count(), 2 + LABELS_MAX, "ServerMetrics I1");
+        assert_eq!(metrics.text().lines().count(), 2 + metrics.series_max, "ServerMetrics I1");
     }
 }

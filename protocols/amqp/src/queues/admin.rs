@@ -4,6 +4,7 @@ use crate::queues::api::{ConsumerHandle, Destination};
 use crate::queues::barrier::Operation;
 use crate::queues::channels::{Block, Consumer};
 use crate::queues::exchanges::{Binding, Exchange};
+use crate::queues::limits::LIST_LIMITS;
 use crate::queues::message::Message;
 use crate::queues::parts::Parts;
 use crate::queues::queue::{Phase, Queue};
@@ -137,6 +138,7 @@ fn count_streams(parts: &Parts) -> usize {
 }
 
 fn summary(parts: &Parts, env: &dyn Env) -> Json {
+    let limits: Json = LIST_LIMITS.into_iter().map(|(list, limit)| (list, parts.limits[limit])).collect();
     json!({
         "state": parts.queues.all().map(Queue::state).find(|own| *own == "starting").unwrap_or("running"),
         "connections": parts.channels.clients.len(),
@@ -147,6 +149,7 @@ fn summary(parts: &Parts, env: &dyn Env) -> Json {
         "bindings": parts.exchanges.bindings.len(),
         "policies": parts.policies.by_name.len(),
         "streams": count_streams(parts),
+        "limits": limits,
         "messagesReady": parts.queues.all().map(Queue::length).sum::<u64>(),
         "messagesUnacknowledged": parts.channels.unsettled,
         "deadLetters": parts.queues.all().map(Queue::dead_letters).sum::<u64>(),

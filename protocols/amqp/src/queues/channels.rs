@@ -1,18 +1,18 @@
 //! Clients, their channels and consumers, and the credit that limits deliveries to them.
 
 use crate::queues::api::{ChannelId, ConsumeSpec, ConsumerHandle, Delivery, Notice, Outcome, QueueId};
-use crate::queues::error::{Result, check_limit};
+use crate::queues::error::{Result, check_limit, check_setting};
 use crate::queues::filter;
 use crate::queues::limits::{
-    CONSUMERS_MAX, CONSUMERS_PER_CLIENT_MAX, CONSUMERS_PER_CLIENT_MIN, PENDING_BYTES_PER_SOURCE_MAX,
-    SELECTOR_BYTES_MAX, TURN_WORK, UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
+    CONSUMERS_PER_CLIENT_MAX, CONSUMERS_PER_CLIENT_MIN, PENDING_BYTES_PER_SOURCE_MAX, SELECTOR_BYTES_MAX, TURN_WORK,
+    UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
 };
 use crate::queues::replies::{DirectReplies, DirectReply};
 use crate::queues::window::{Cursor, Entry};
 use base::timers::Timers;
 use base::{FixedMap, Mono};
 use selector::Rule;
-use service::{ClientId, Env, Permissions};
+use service::{ClientId, Env, LimitValues, ObjectLimit, Permissions};
 use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
 use std::sync::Arc;
 
@@ -229,6 +229,7 @@ impl Channels {
         channel: ChannelId,
         queue: Option<QueueId>,
         spec: ConsumeSpec,
+        limits: &LimitValues,
     ) -> Result<ConsumerHandle> {
         let own = self.clients.get(&channel.client).map_or(0, |client| client.consumers);
         let selector_bytes = self.selector_bytes + spec.selector.as_ref().map_or(0, String::len);
@@ -237,7 +238,7 @@ impl Channels {
             check_limit(own, CONSUMERS_PER_CLIENT_MIN, "consumers per connection of a tenant that is out of memory")?;
         }
         check_limit(own, CONSUMERS_PER_CLIENT_MAX, "consumers per connection")?;
-        check_limit(self.consumers.len(), CONSUMERS_MAX, "consumers per virtual host")?;
+        check_setting(self.consumers.len(), ObjectLimit::AmqpConsumers, limits)?;
         check_limit(selector_bytes, SELECTOR_BYTES_MAX, "bytes of consumers' selectors per virtual host")?;
         self.selector_bytes = selector_bytes;
         self.last_serial += 1;

@@ -6,14 +6,14 @@ use crate::queues::declared::DeclaredArguments;
 use crate::queues::definition::{
     ExchangeKind, ExchangeSettings, Location, QueueDefinition, QueueSettings, check_equivalent,
 };
-use crate::queues::error::{ErrorKind, Result, check_limit, invalid, not_found};
+use crate::queues::error::{ErrorKind, Result, check_limit, check_setting, invalid, not_found};
 use crate::queues::exchanges::{Binding, Exchange};
-use crate::queues::limits::{EXCHANGES_MAX, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, QUEUES_MAX, SELECTOR_BYTES_MAX};
+use crate::queues::limits::{EXCLUSIVE_QUEUES_PER_CLIENT_MAX, SELECTOR_BYTES_MAX};
 use crate::queues::parts::Parts;
 use crate::queues::queue::Queue;
 use crate::queues::{filter, lifecycle, names, regions, store};
 use service::acl::{AclOperation, Resource};
-use service::{Action, ClientId, Env, Growth};
+use service::{Action, ClientId, Env, Growth, ObjectLimit};
 
 fn check_not_default(exchange: &str) -> Result<()> {
     if exchange.is_empty() {
@@ -44,7 +44,7 @@ pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, 
     }
     access.check_create_exchange(name, settings.alternate.as_deref(), env)?;
     env.check_growth(Growth::Durable)?;
-    check_limit(parts.exchanges.by_name.len(), EXCHANGES_MAX, "exchanges per virtual host")?;
+    check_setting(parts.exchanges.by_name.len(), ObjectLimit::AmqpExchanges, &parts.limits)?;
     settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
     parts.store.put(store::EXCHANGE, name, &settings);
     let policy = parts.policies.find(name, None);
@@ -255,7 +255,7 @@ pub(crate) fn subscription(
 }
 
 fn create(parts: &mut Parts, client: ClientId, definition: QueueDefinition, env: &mut dyn Env) -> Result<QueueId> {
-    check_limit(parts.queues.by_name.len() + parts.cleanup.count(), QUEUES_MAX, "queues per virtual host")?;
+    check_setting(parts.queues.by_name.len() + parts.cleanup.count(), ObjectLimit::AmqpQueues, &parts.limits)?;
     let owner = parts.channels.clients.get_mut(&client).filter(|_| definition.is_exclusive);
     let owned = owner.as_ref().map_or(0, |owner| owner.exclusive_queues.len());
     check_limit(owned, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, "exclusive queues per connection")?;

@@ -1,5 +1,7 @@
 //! Why a request or a publish failed.
 
+use service::{LimitValues, ObjectLimit};
+
 /// The first four are AMQP's conditions of the same names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
@@ -59,6 +61,11 @@ pub(crate) fn invalid<T>(text: impl Into<String>) -> Result<T> {
 
 pub(crate) fn not_found(kind: &str, name: &str) -> Error {
     ErrorKind::NotFound.because(format!("no {kind} '{name:.255}' in this virtual host; declare it first"))
+}
+
+/// Like [`check_limit`], for a limit that is a setting.
+pub(crate) fn check_setting(used: usize, limit: ObjectLimit, values: &LimitValues) -> Result<()> {
+    values.check(limit, used).map_err(|text| ErrorKind::LimitExceeded.because(text))
 }
 
 /// Fails if `used` leaves no room for more.

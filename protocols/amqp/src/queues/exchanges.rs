@@ -2,14 +2,14 @@
 
 use crate::queues::api::{BindingSpec, Destination};
 use crate::queues::definition::{ExchangeKind, ExchangeSettings};
-use crate::queues::error::{Result, check_limit, invalid, not_found};
-use crate::queues::limits::{BINDING_ARGUMENT_BYTES_MAX, BINDING_BYTES_MAX, BINDINGS_MAX, NAME_BYTES_MAX};
+use crate::queues::error::{Result, check_setting, invalid, not_found};
+use crate::queues::limits::{BINDING_ARGUMENT_BYTES_MAX, NAME_BYTES_MAX};
 use crate::queues::policy::Policy;
 use crate::queues::store::{self, Store};
 use crate::queues::trie::{self, Trie};
 use crate::queues::{consistent_hash, names, typed_text};
 use serde::{Deserialize, Serialize};
-use service::{Env, Growth};
+use service::{Env, Growth, ObjectLimit};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -156,8 +156,8 @@ impl Exchanges {
         }
         binding.check(source)?;
         env.check_growth(Growth::state(survives_restart))?;
-        check_limit(self.bindings.len(), BINDINGS_MAX, "bindings per virtual host")?;
-        check_limit(self.bytes, BINDING_BYTES_MAX, "bytes of bindings per virtual host")?;
+        check_setting(self.bindings.len(), ObjectLimit::AmqpBindings, &env.account().limits().values)?;
+        check_setting(self.bytes, ObjectLimit::AmqpBindingBytes, &env.account().limits().values)?;
         let number = self.bindings.last_key_value().map_or(0, |(last, _)| last + 1);
         // After a restart, the row shows that an auto-delete exchange has lost a binding.
         let has_row = survives_restart || source.is_auto_delete;

@@ -76,6 +76,7 @@ impl VirtualHost {
         let parts = &mut self.parts;
         parts.schedule.start_turn(env.now().mono);
         parts.channels.start_turn();
+        parts.update_limits(env);
         parts.cache.fit(env.account());
         parts.channels.is_short_of_memory = parts.cache.is_short_of_memory;
         parts.exchanges.tear_down(TEARDOWN_BYTES_PER_TURN, &mut parts.store);

@@ -2,14 +2,14 @@
 
 use crate::queues::api::{BindingSpec, Destination, ExchangeSpec, QueueSpec, Request};
 use crate::queues::definition::{ExchangeSettings, QueueSettings, check_equivalent};
-use crate::queues::error::{Result, check_limit, invalid, not_found};
+use crate::queues::error::{Result, check_setting, invalid, not_found};
 use crate::queues::exchanges::Binding;
-use crate::queues::limits::{BINDING_BYTES_MAX, BINDINGS_MAX, EXCHANGES_MAX, POLICIES_MAX, QUEUES_MAX};
 use crate::queues::parts::{OBJECT_BYTES, Parts, QUEUE_BYTES};
 use crate::queues::policy::Policy;
 use crate::queues::{names, policy_admin};
 use base::NamespaceName;
 use serde_json::{Value as Json, json};
+use service::ObjectLimit;
 use std::collections::BTreeMap;
 
 /// Bounds the time for compiling patterns, which grows with their memory.
@@ -101,7 +101,7 @@ impl<'a> ImportCheck<'a> {
         }
         let existing = &self.parts.policies.by_name;
         self.new_policies += usize::from(!existing.contains_key(name));
-        check_limit(existing.len() + self.new_policies - 1, POLICIES_MAX, "policies per virtual host")?;
+        check_setting(existing.len() + self.new_policies - 1, ObjectLimit::AmqpPolicies, &self.parts.limits)?;
         let policy = policy_admin::parse(name, body);
         let bytes = policy.as_ref().map_or(INVALID_POLICY_BYTES, |policy| policy.memory_bytes);
         self.policy_bytes += bytes;
@@ -125,7 +125,11 @@ impl<'a> ImportCheck<'a> {
             return Ok(false);
         }
         check_name("queue", name)?;
-        check_limit(self.parts.queues.by_name.len() + self.queues.len(), QUEUES_MAX, "queues per virtual host")?;
+        check_setting(
+            self.parts.queues.by_name.len() + self.queues.len(),
+            ObjectLimit::AmqpQueues,
+            &self.parts.limits,
+        )?;
         self.warnings.extend(settings.warnings(spec));
         self.queues.insert(name.clone(), settings);
         Ok(true)
@@ -143,10 +147,10 @@ impl<'a> ImportCheck<'a> {
             return check_equivalent("exchange", name, &settings, own).map(|()| false);
         }
         check_name("exchange", name)?;
-        check_limit(
+        check_setting(
             self.parts.exchanges.by_name.len() + self.exchanges.len(),
-            EXCHANGES_MAX,
-            "exchanges per virtual host",
+            ObjectLimit::AmqpExchanges,
+            &self.parts.limits,
         )?;
         self.exchanges.insert(name.clone(), settings);
         Ok(true)
@@ -164,11 +168,15 @@ impl<'a> ImportCheck<'a> {
         if self.parts.exchanges.has_binding(&binding) {
             return Ok(false);
         }
-        check_limit(self.parts.exchanges.bindings.len() + self.bindings, BINDINGS_MAX, "bindings per virtual host")?;
-        check_limit(
+        check_setting(
+            self.parts.exchanges.bindings.len() + self.bindings,
+            ObjectLimit::AmqpBindings,
+            &self.parts.limits,
+        )?;
+        check_setting(
             self.parts.exchanges.bytes + self.binding_bytes,
-            BINDING_BYTES_MAX,
-            "bytes of bindings per virtual host",
+            ObjectLimit::AmqpBindingBytes,
+            &self.parts.limits,
         )?;
         self.bindings += 1;
         self.binding_bytes += binding.size();

@@ -1,24 +1,22 @@
-//! The limits of a virtual host. `docs/reference/amqp-queues.md` lists them.
+//! The fixed limits of a virtual host; the others are [`ObjectLimit`]s. `docs/reference/amqp-queues.md` lists them.
 
+use service::ObjectLimit;
 use std::time::Duration;
 
 /// Levels of arrays and tables in one value. The codecs refuse deeper ones.
 pub(crate) const VALUE_DEPTH_MAX: usize = 32;
 pub(crate) const NAME_BYTES_MAX: usize = 255;
 
-pub(crate) const QUEUES_MAX: usize = 20_000;
 pub(crate) const EXCLUSIVE_QUEUES_PER_CLIENT_MAX: usize = 2_000;
-pub(crate) const EXCHANGES_MAX: usize = 20_000;
-pub(crate) const BINDINGS_MAX: usize = 100_000;
-pub(crate) const BINDING_BYTES_MAX: usize = 256 << 20;
 pub(crate) const BINDING_ARGUMENT_BYTES_MAX: usize = 16 << 10;
-pub(crate) const POLICIES_MAX: usize = 1_000;
-/// Those limits, under the names of their lists.
-pub const OBJECTS_MAX: [(&str, usize); 4] =
-    [("queues", QUEUES_MAX), ("exchanges", EXCHANGES_MAX), ("bindings", BINDINGS_MAX), ("policies", POLICIES_MAX)];
-pub(crate) const STREAM_CONSUMERS_MAX: usize = 2_000;
+/// The limits that are settings and have a list in a file of definitions, under the names of those lists.
+pub const LIST_LIMITS: [(&str, ObjectLimit); 4] = [
+    ("queues", ObjectLimit::AmqpQueues),
+    ("exchanges", ObjectLimit::AmqpExchanges),
+    ("bindings", ObjectLimit::AmqpBindings),
+    ("policies", ObjectLimit::AmqpPolicies),
+];
 pub(crate) const TOMBSTONES_MAX: usize = 100_000;
-pub(crate) const CONSUMERS_MAX: usize = 200_000;
 pub(crate) const CONSUMERS_PER_CLIENT_MAX: usize = 20_000;
 /// For a tenant that is out of memory.
 pub(crate) const CONSUMERS_PER_CLIENT_MIN: usize = 100;

@@ -303,7 +303,7 @@ fn consume(parts: &mut Parts, caller: Caller, mut spec: ConsumeSpec, env: &mut d
     if settings.is_single_active && settings.kind == QueueKind::Classic {
         spec.priority = 0;
     }
-    let handle = parts.channels.add_consumer(caller.channel, Some(id), spec.clone())?;
+    let handle = parts.channels.add_consumer(caller.channel, Some(id), spec.clone(), &parts.limits)?;
     queue.rotation.add(handle, &spec);
     parts.notices.push_back(caller.reply(Ok(Reply::Consuming(handle))));
     Ok(())

@@ -16,7 +16,7 @@ use crate::queues::stream_readers::StreamReaders;
 use crate::queues::traffic::Traffic;
 use crate::queues::warnings::Warnings;
 use crate::queues::window::ENTRY_BYTES;
-use service::{ClientId, Permissions};
+use service::{ClientId, Env, LimitUsage, LimitValues, ObjectLimit, Permissions};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -43,9 +43,27 @@ pub(crate) struct Parts {
     pub counters: Counters,
     pub traffic: Traffic,
     pub warnings: Warnings,
+    pub limits: LimitValues,
+    /// `None` before the first turn.
+    limit_usage: Option<LimitUsage>,
 }
 
 impl Parts {
+    /// Takes the node's limits, and reports their use.
+    pub(crate) fn update_limits(&mut self, env: &dyn Env) {
+        let limits = env.account().limits();
+        self.limits = limits.values;
+        let usage =
+            self.limit_usage.get_or_insert_with(|| limits.register(format!("virtual host {}", env.namespace())));
+        usage.set(ObjectLimit::AmqpQueues, self.queues.by_name.len() + self.cleanup.count());
+        usage.set(ObjectLimit::AmqpExchanges, self.exchanges.by_name.len());
+        usage.set(ObjectLimit::AmqpBindings, self.exchanges.bindings.len());
+        usage.set(ObjectLimit::AmqpBindingBytes, self.exchanges.bytes);
+        usage.set(ObjectLimit::AmqpPolicies, self.policies.by_name.len());
+        usage.set(ObjectLimit::AmqpConsumers, self.channels.consumers.len());
+        usage.set(ObjectLimit::AmqpStreamConsumers, self.streams.by_scan.len());
+    }
+
     pub(crate) fn is_ready(&self) -> bool {
         self.store.is_loaded() && !self.exchanges.is_tearing_down() && self.policies.is_applied()
     }

@@ -1,13 +1,12 @@
 //! The admin routes `/policies` and `/policies/NAME`. A change gets its response once it is durable and in effect.
 
-use crate::queues::error::{Error, check_limit};
-use crate::queues::limits::POLICIES_MAX;
+use crate::queues::error::{Error, check_setting};
 use crate::queues::parts::Parts;
 use crate::queues::policy::{Policy, PolicySpec};
 use crate::queues::{names, store};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use service::{AdminRequest, AdminResponse, Env, Growth};
+use service::{AdminRequest, AdminResponse, Env, Growth, ObjectLimit};
 
 const FIELDS: [&str; 6] = ["name", "vhost", "pattern", "apply-to", "priority", "definition"];
 
@@ -67,7 +66,7 @@ pub(crate) fn admit(parts: &Parts, policy: &Policy, env: &mut dyn Env) -> Result
     let old = parts.policies.by_name.get(&policy.spec.name);
     store::check_format_15("policy", &policy.spec.name, env)?;
     let others = parts.policies.by_name.len() - usize::from(old.is_some());
-    check_limit(others, POLICIES_MAX, "policies per virtual host")?;
+    check_setting(others, ObjectLimit::AmqpPolicies, &parts.limits)?;
     if old.is_none_or(|old| old.memory_bytes < policy.memory_bytes) {
         env.check_growth(Growth::Durable)?;
     }

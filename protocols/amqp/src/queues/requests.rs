@@ -127,7 +127,7 @@ fn consume_replies(parts: &mut Parts, caller: Caller, spec: ConsumeSpec, env: &m
     if channels.channel(caller.channel).is_some_and(|channel| channel.reply_address.is_some()) {
         return invalid("the channel already consumes amq.rabbitmq.reply-to; use another channel");
     }
-    let handle = channels.add_consumer(caller.channel, None, spec)?;
+    let handle = channels.add_consumer(caller.channel, None, spec, &parts.limits)?;
     let address = names::generate(names::REPLY_PREFIX, env);
     channels.reply_addresses.insert(address.clone(), handle);
     channels.by_id.entry(caller.channel).and_modify(|channel| channel.reply_address = Some(address));

@@ -8,8 +8,7 @@ use crate::queues::api::{Caller, ConsumeSpec, ConsumerHandle, Delivery, Notice, 
 use crate::queues::arguments::{AGE_RULE, Arguments, age_ms};
 use crate::queues::barrier::Operation;
 use crate::queues::channels::Unsettled;
-use crate::queues::error::{ErrorKind, Result, check_limit, invalid};
-use crate::queues::limits::STREAM_CONSUMERS_MAX;
+use crate::queues::error::{ErrorKind, Result, check_setting, invalid};
 use crate::queues::parts::Parts;
 use crate::queues::queue::Queue;
 use crate::queues::store::Store;
@@ -17,7 +16,7 @@ use crate::queues::value::{Value, set_field};
 use crate::queues::window::Entry;
 use crate::queues::{filter, mapping};
 use base::Mono;
-use service::{Env, Growth, Received, ScanStart, Ticket};
+use service::{Env, Growth, ObjectLimit, Received, ScanStart, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -67,7 +66,7 @@ fn start(parts: &mut Parts, id: QueueId, caller: Caller, spec: ConsumeSpec, env:
     let name = &spec.queue;
     let unavailable = || ErrorKind::Unavailable.because(format!("stream '{name}' cannot read its topic; retry"));
     Access::of(parts, caller.channel.client)?.consumable_queue(name, env)?;
-    check_limit(parts.streams.by_scan.len(), STREAM_CONSUMERS_MAX, "consumers of streams per virtual host")?;
+    check_setting(parts.streams.by_scan.len(), ObjectLimit::AmqpStreamConsumers, &parts.limits)?;
     env.check_growth(Growth::Memory)?;
     let queue = parts.queues.existing(id).ok_or_else(unavailable)?;
     queue.rotation.check_exclusive(&spec)?;
@@ -83,8 +82,10 @@ fn start(parts: &mut Parts, id: QueueId, caller: Caller, spec: ConsumeSpec, env:
         return invalid(format!("stream '{name}' has different offsets in each region; {remedy}"));
     }
     let scan = env.scan(reader, start).ok_or_else(unavailable)?;
-    let handle =
-        parts.channels.add_consumer(caller.channel, Some(id), spec.clone()).inspect_err(|_| env.end_scan(scan))?;
+    let handle = parts
+        .channels
+        .add_consumer(caller.channel, Some(id), spec.clone(), &parts.limits)
+        .inspect_err(|_| env.end_scan(scan))?;
     queue.rotation.add(handle, &spec);
     parts.streams.insert(handle, scan, &spec, env);
     Ok(Reply::Consuming(handle))

@@ -4,7 +4,7 @@
 //! expire. An expired record is no longer listed, and the next new revocation replaces it.
 //!
 //! **Invariants**
-//! - I1  the metadata holds at most [`REVOKED_MAX`] records, including expired ones; concurrent writers may
+//! - I1  the metadata holds at most [`ObjectLimit::Revocations`] records, including expired ones; concurrent writers may
 //!   exceed that by one each.
 //!
 //! **Out of scope**  Rejecting tokens and closing connections (`broker::session`).
@@ -15,10 +15,9 @@ use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use meta_api::{Compare, Write};
 use serde::{Deserialize, Serialize};
+use tenancy::object_limits::ObjectLimit;
 use tenancy::{Revocation, RevocationTarget, keys};
 
-/// Maximum revocations. Every node keeps all of them in memory and checks them on every authentication.
-const REVOKED_MAX: usize = 10_000;
 /// The route of all revocation requests.
 const PATTERN: &str = "admin/v2/meridian/revoked-tokens";
 /// Longest id, subject or reason, in bytes.
@@ -126,15 +125,16 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     let record = record.replacing(all.get(&tokens));
     let known = all.iter().any(|(own, _)| own == tokens);
     let ended = all.iter().find(|(_, record)| record.has_expired(now_ms)).map(|(tokens, _)| keys::revoked_key(&tokens));
+    let max = context.core.accounts.limits().values[ObjectLimit::Revocations];
     match ended.filter(|_| !known) {
         Some(ended) => {
             get_record(ended.clone(), move |_, found| put(key, record, found.map(|found| (ended, found.version))))
         }
         // I1
-        None if !known && all.len() >= REVOKED_MAX => {
+        None if !known && all.len() >= max => {
             let reason = format!(
-                "{REVOKED_MAX} revocations exist already: let some expire with 'until', or revoke whole subjects \
-                 instead of single tokens"
+                "{max} revocations exist already: let some expire with 'until', revoke whole subjects instead of single \
+                 tokens, or raise [limits] revocations"
             );
             Err(ApiError::bad_value(reason))
         }

@@ -8,11 +8,10 @@ use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use meta_api::Write;
 use serde_json::{Map, Value};
+use tenancy::object_limits::ObjectLimit;
 use tenancy::{ResourceGroup, keys};
 
 const NAME_BYTES_MAX: usize = 255;
-/// Bounded because nodes exchange the usage of every active group each second.
-const GROUPS_MAX: usize = 1_000;
 
 fn name(call: &Call) -> Result<String, ApiError> {
     let name = call.param("name");
@@ -62,9 +61,10 @@ pub(crate) fn put(_context: &Context<'_>, call: Call) -> Next {
     let key = keys::resource_group_key(&name(&call)?);
     let given: Map<String, Value> = call.required("resource group")?;
     edit_record(key.clone(), move |context, found| {
-        if found.is_none() && context.directory().resource_groups().count() >= GROUPS_MAX {
+        let max = context.core.accounts.limits().values[ObjectLimit::ResourceGroups];
+        if found.is_none() && context.directory().resource_groups().count() >= max {
             return Err(ApiError::bad_value(format!(
-                "a region has at most {GROUPS_MAX} resource groups: delete one first"
+                "a region has at most {max} resource groups: delete one first, or raise [limits] resource_groups"
             )));
         }
         let mut group = found.map_or_else(|| Ok(ResourceGroup::default()), |bytes| decode(bytes, &key))?;

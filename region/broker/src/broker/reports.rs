@@ -9,6 +9,7 @@ use base::{Mono, NamespaceName, NodeId, Now, earliest};
 use membership::{NodeLoad, Ownership};
 use meta_api::MetaResponse;
 use tenancy::BundleRange;
+use tenancy::object_limits::ObjectLimit;
 use wire::cluster::RateUsage;
 
 impl Broker {
@@ -53,6 +54,13 @@ impl Broker {
                 self.topics.by_slot.get(&slot)?.coordinator.stats(now)
             }),
         }
+    }
+
+    pub(super) fn report_limit_usage(&self) {
+        let directory = &self.core.directory;
+        self.limit_usage.set(ObjectLimit::ShardSessions, self.sessions.len());
+        self.limit_usage.set(ObjectLimit::Revocations, directory.revocations().len());
+        self.limit_usage.set(ObjectLimit::ResourceGroups, directory.resource_groups().count());
     }
 
     /// The region's bundles whose owners host an MQTT or AMQP service.

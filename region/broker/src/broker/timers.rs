@@ -137,6 +137,7 @@ impl Broker {
             Timer::Housekeeping => {
                 if self.is_due(timer, now) {
                     self.with_clients(now, Clients::check_sessions);
+                    self.report_limit_usage();
                     crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
                     self.router(now).with_table(Topics::fail_overdue);
                     self.topics.eviction.review_tenants();

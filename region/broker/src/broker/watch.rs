@@ -115,6 +115,7 @@ impl Broker {
         }
         self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
         self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
+        self.report_limit_usage();
         self.update_offload_conditions(now);
         self.check_leases(now);
     }

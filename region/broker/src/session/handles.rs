@@ -27,8 +27,6 @@ use topic::call::ClientHandle;
 const METADATA_BYTES_MAX: usize = 16 * 1024;
 /// The memory of an entry of that metadata, besides its text.
 const METADATA_ENTRY_BYTES: usize = 128;
-/// Producers and consumers of one session of a service's host.
-const HOST_HANDLES_MAX: usize = 100_000;
 
 /// # Errors
 /// The metadata of a producer or consumer is too large.
@@ -47,11 +45,10 @@ fn charge_metadata(metadata: &BTreeMap<String, String>, topic: &TopicName, env: 
 }
 
 /// # Errors
-/// The connection has as many producers and consumers as it may.
+/// The connection has as many producers and consumers as it may. A service's host has the limits of its service instead.
 pub(crate) fn check_handles(count: usize, is_host: bool) -> Result<(), BrokerError> {
-    let max = if is_host { HOST_HANDLES_MAX } else { HANDLES_MAX };
-    if count >= max {
-        let text = format!("a connection may have {max} producers and consumers; open another one");
+    if count >= HANDLES_MAX && !is_host {
+        let text = format!("a connection may have {HANDLES_MAX} producers and consumers; open another one");
         return Err((ErrorCode::NotAllowed, text));
     }
     Ok(())

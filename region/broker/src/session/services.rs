@@ -26,10 +26,9 @@ use service::{ClientInfo, Kind, Permissions, Refusal, Shard};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use takeovers::{SessionKey, Takeovers};
+use tenancy::object_limits::ObjectLimit;
 use tenancy::{Object, Operation, ServiceTopic, TenantInfo};
 
-/// Sessions of one node, including those of other protocols.
-const SESSIONS_MAX: usize = 250_000;
 /// Clients whose permissions are computed in one step.
 const RECHECKS_PER_STEP: usize = 64;
 /// The time in which a service tells a client that its credentials have expired, and closes it.
@@ -107,10 +106,9 @@ impl Services {
             let (refusal, reason) = deny(conn, &service.namespace, env);
             return Err(NotHosted::Refused(refusal, reason)); // I1
         }
-        if env.sessions.len() > SESSIONS_MAX {
-            let reason = format!("this node has reached its limit of {SESSIONS_MAX} connections; close some");
-            return Err(NotHosted::Refused(Refusal::QuotaExceeded, reason));
-        }
+        let others = env.sessions.len().saturating_sub(1);
+        let has_room = env.router.core.accounts.limits().values.check(ObjectLimit::ShardSessions, others);
+        has_room.map_err(|reason| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
         env.set_class(conn, &topic);
         let host = self.hosts.find_or_start(service, &topic, env)?;
         let session = env.sessions.get(&conn).ok_or_else(gone)?;

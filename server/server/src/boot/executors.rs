@@ -52,7 +52,8 @@ pub(super) fn start(
     let Parts { clock, me, shards, geo, meta_responses, issuer_client, offload } = parts;
     let meta = storage.meta.handle();
     let pool = runtime.handle().clone();
-    let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
+    let metrics =
+        ServerMetrics::new(&config.region).with_limits(&config.limits).with_process(clock, config.network_gbps);
 
     let (audit, audit_thread) = AuditLog::start(config, clock, &metrics)
         .map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;

@@ -49,7 +49,7 @@ pub(super) fn brokers(
     name_detected: bool,
     seed: u64,
 ) -> (Vec<Broker>, Accounts) {
-    let accounts = Accounts::new(config.resources().memory_limit_bytes);
+    let accounts = Accounts::with_limits(config.resources().memory_limit_bytes, config.limits);
     let mut brokers = Vec::new();
     for (index, (mut authenticator, keyring)) in secrets.into_iter().enumerate() {
         if let Authenticator::On(providers) = &mut authenticator {

@@ -43,6 +43,7 @@ use ipnet::IpNet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use tenancy::BrokerDefaults;
+use tenancy::object_limits::LimitValues;
 
 /// The largest message that every component accepts: a consumer's write buffer holds one on top of its unread window.
 pub(crate) const MESSAGE_BYTES_MAX: u32 = 11 << 20;
@@ -108,6 +109,7 @@ pub struct ServerConfig {
     pub replication: ReplicationConfig,
     pub audit: AuditConfig,
     pub metrics: api::stats::MetricsOptions,
+    pub limits: LimitValues,
     /// Overrides the network speed that the interfaces report.
     pub network_gbps: Option<f64>,
     /// `None`: tracing is disabled.
@@ -233,6 +235,7 @@ impl ServerConfig {
             },
             audit: AuditConfig::default(),
             metrics: api::stats::MetricsOptions::default(),
+            limits: LimitValues::default(),
             network_gbps: None,
             traces: None,
             traces_warning: None,

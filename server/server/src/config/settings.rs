@@ -12,6 +12,7 @@ mod audit;
 mod auth;
 mod deduplication;
 mod encryption;
+mod limits;
 mod metrics;
 mod node;
 mod offload;
@@ -98,7 +99,7 @@ impl Setting {
         [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS, offload::ROWS]
             .into_iter()
             .chain(rest)
-            .chain([worker::ROWS, resources::ROWS, storage::ROWS])
+            .chain([worker::ROWS, resources::ROWS, storage::ROWS, limits::ROWS])
             .flatten()
     }
 
