@@ -228,11 +228,12 @@ fn volumes(facts: &Facts) -> Vec<Finding> {
 
 /// How full the metadata store is, by the thresholds of the alerts. Older nodes do not report it.
 fn metadata(facts: &Facts) -> Option<Finding> {
-    let largest = |name| samples(facts, name).map(|(.., bytes)| bytes).max();
-    let size = largest("meridian_metadata_size_bytes")?;
-    let limit = largest("meridian_metadata_limit_bytes")?;
+    let of_nodes = |name| samples(facts, name).map(|(.., bytes)| bytes);
+    let size = of_nodes("meridian_metadata_size_bytes").max()?;
+    // The lowest limit applies while a node of an older version runs, or when its node leads.
+    let limit = of_nodes("meridian_metadata_limit_bytes").min()?;
     let used = format!("the metadata store uses {} of {} MiB", size >> 20, limit >> 20);
-    let remedy = "shorten retention, consume backlogs or delete topics";
+    let remedy = "shorten retention, consume backlogs, delete topics, or raise storage.metadata_limit_bytes";
     Some(match size.saturating_mul(100).checked_div(limit)? {
         98.. => Problem
             .of("metadata", format!("{used}: at the limit, publishing and new topics are refused"))

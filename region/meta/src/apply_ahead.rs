@@ -1,8 +1,8 @@
 //! Keeps the applied state of a follower current while its log is full, so that it does not act on old policies.
 //!
 //! The follower fetches committed entries from the leader and applies them in memory, ahead of Raft. If the leader has purged
-//! them, it is already sending its snapshot, which is then loaded into memory too. When there is space again, Raft stores the same
-//! entries, and `applied` skips them.
+//! them, it is already sending its snapshot, which is then kept in memory too, unless it is too large. When there is space again,
+//! Raft stores the same entries, and `applied` skips them.
 //!
 //! **Invariants**
 //! - I1  only committed entries are served.
@@ -14,16 +14,19 @@
 
 use crate::election::leader_tracker::{LeaderAt, LeaderTracker};
 use crate::network::messages::{PeerRequest, PeerResponse};
-use crate::raft_types::{Entry, RaftTypes, SnapshotMeta};
+use crate::raft_types::{Entry, SnapshotChunk, SnapshotMeta};
 use crate::state::applied::SharedApplied;
 use crate::storage::shared_log::SharedLog;
-use meta_api::MetaState;
-use openraft::raft::InstallSnapshotRequest;
+use meta_api::{IndexedSnapshot, PagedState};
+use std::error::Error;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// A snapshot in memory may be so many times larger than the log may be.
+const SNAPSHOT_FACTOR: u64 = 4;
 
 pub(crate) struct ApplyAhead {
     applied: SharedApplied,
@@ -31,11 +34,21 @@ pub(crate) struct ApplyAhead {
     leader_tracker: LeaderTracker,
     /// The snapshot transfer that bypasses Raft, with the bytes received. Set until the next transfer begins (I3).
     snapshot: Mutex<Option<(SnapshotMeta, Vec<u8>)>>,
+    snapshot_bytes_max: u64,
+    /// A snapshot did not fit in memory, so no other is tried while the disk stays full.
+    is_too_large: AtomicBool,
 }
 
 impl ApplyAhead {
-    pub(crate) fn new(applied: SharedApplied, log: SharedLog, leader_tracker: LeaderTracker) -> Arc<Self> {
-        Arc::new(Self { applied, log, leader_tracker, snapshot: Mutex::default() })
+    pub(crate) fn new(
+        applied: SharedApplied,
+        log: SharedLog,
+        leader_tracker: LeaderTracker,
+        log_bytes_max: u64,
+    ) -> Arc<Self> {
+        let snapshot_bytes_max = log_bytes_max.saturating_mul(SNAPSHOT_FACTOR);
+        let is_too_large = AtomicBool::new(false);
+        Arc::new(Self { applied, log, leader_tracker, snapshot: Mutex::default(), snapshot_bytes_max, is_too_large })
     }
 
     /// Polls the leader whenever the log is full.
@@ -77,14 +90,21 @@ impl ApplyAhead {
 
     /// Takes a chunk of a snapshot that is needed and has no space on disk. Returns whether the leader should send the next
     /// chunk, or `None` if the transfer is Raft's.
-    pub(crate) async fn take_chunk(&self, chunk: &InstallSnapshotRequest<RaftTypes>, is_full: bool) -> Option<bool> {
+    pub(crate) async fn take_chunk(&self, chunk: &SnapshotChunk, is_full: bool) -> Option<bool> {
         let mut snapshot = self.snapshot.lock().await;
         if chunk.offset == 0 {
-            let is_needed = is_full && chunk.meta.last_log_id > self.applied.read().last;
+            let was_too_large = self.is_too_large.fetch_and(is_full, Ordering::Relaxed);
+            let is_needed = is_full && !was_too_large && chunk.meta.last_log_id > self.applied.read().last;
             *snapshot = is_needed.then(|| (chunk.meta.clone(), Vec::new()));
         }
         let (meta, bytes) = snapshot.as_mut()?;
         if *meta != chunk.meta || usize::try_from(chunk.offset) != Ok(bytes.len()) {
+            return Some(false);
+        }
+        if chunk.offset > self.snapshot_bytes_max {
+            tracing::warn!("the leader's metadata snapshot fits neither on disk nor in memory: free space on the disk");
+            self.is_too_large.store(true, Ordering::Relaxed);
+            *bytes = Vec::new();
             return Some(false);
         }
         bytes.extend_from_slice(&chunk.data);
@@ -97,15 +117,16 @@ impl ApplyAhead {
     async fn load(&self, meta: SnapshotMeta, bytes: Vec<u8>) {
         let applied = self.applied.clone();
         let updating = self.applied.lock_updates().await;
-        let load = move || match MetaState::from_snapshot(&bytes) {
-            Ok(state) => {
-                let events = applied.read().difference(&state);
-                let unused = applied.write().replace_ahead(state, meta, &events);
-                drop((updating, unused));
-            }
-            Err(error) => tracing::warn!("cannot read the leader's metadata snapshot: {error}"),
+        let load = move || -> Result<(), Box<dyn Error + Send + Sync>> {
+            let state = PagedState::from(Arc::new(IndexedSnapshot::from_bytes(bytes.into())?));
+            let events = applied.difference(&state)?;
+            let unused = applied.write().replace_ahead(state, meta, &events);
+            drop((updating, unused));
+            Ok(())
         };
         // After a failure the leader sends the snapshot again.
-        let _ = tokio::task::spawn_blocking(load).await;
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(load).await {
+            tracing::warn!("cannot read the leader's metadata snapshot: {error}");
+        }
     }
 }

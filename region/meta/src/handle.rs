@@ -20,7 +20,7 @@ use crate::requests::members::MemberSender;
 use crate::requests::read_queue::{ReadIndexError, ReadSender};
 use crate::requests::write_queue::{WriteCounters, WriteSender};
 use crate::state::applied::SharedApplied;
-use crate::state::watch::{Watch, WatchClosed};
+use crate::state::watch::{Watch, WatchClosed, WatchItems};
 use crate::storage::shared_log::SharedLog;
 use crate::storage::snapshots::Snapshots;
 use crate::storage::vote_floor::VoteFloor;
@@ -97,7 +97,10 @@ impl MetaHandle {
             return self.parts.write_sender.write(request).await;
         }
         match self.ensure_current().await {
-            Ok(()) => self.parts.read(&request),
+            Ok(()) => {
+                self.parts.applied.prefetch(|state| state.prefetch([&request])).await;
+                self.parts.read(&request)
+            }
             Err(ReadIndexError::Behind) => self.read_at_leader(request).await,
             Err(cause) => MetaResponse::Unavailable { reason: cause.to_string() },
         }
@@ -138,11 +141,24 @@ impl MetaHandle {
     /// [`WatchClosed`] if the store has stopped, cannot confirm that it is current, lags because its log is full, or has too many
     /// watchers.
     pub async fn watch(&self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
+        self.watch_large(prefixes, &[]).await.map(|(watch, _)| watch)
+    }
+
+    /// Like [`Self::watch`] of both lists, which must not overlap. The current keys under the `large` prefixes are returned
+    /// separately, and are not loaded into memory.
+    ///
+    /// # Errors
+    /// As with [`Self::watch`].
+    pub async fn watch_large(&self, prefixes: &[&str], large: &[&str]) -> Result<(Watch, WatchItems), WatchClosed> {
         self.ensure_current().await.map_err(|reason| match reason {
             ReadIndexError::Behind => WatchClosed::Behind,
             ReadIndexError::NotLeader | ReadIndexError::Unavailable(_) => WatchClosed::Stopped,
         })?;
-        self.parts.applied.write().watch(prefixes)
+        let updating = self.parts.applied.lock_updates().await;
+        let (mut state, events) = self.parts.applied.write().watch(&[prefixes, large].concat())?;
+        drop(updating);
+        let items = WatchItems::new(state.fork(), prefixes).read().collect::<Result<_, _>>()?;
+        Ok((Watch { items, revision: state.revision(), events }, WatchItems::new(state, large)))
     }
 
     /// Waits until every write that any node has acknowledged is queued for the watchers. Returns whether that is confirmed.

@@ -16,7 +16,7 @@
 //! - the first failed write or fsync stops the store: nothing is acknowledged after it.
 //!
 //! **Modules**, each using only those after it: `store`, `handle`, `requests`, `election`, `options`, `network`, `storage`,
-//! `state`, `fatal`, `error`, `raft_types`.
+//! `state`, `fatal`, `error`, `raft_types`, `snapshot_data`.
 //!
 //! **Out of scope**  The state machine (`meta-api`), the network between nodes ([`PeerTransport`]), membership policy and the
 //! lock on the data directory (`server`).
@@ -32,6 +32,7 @@ mod network;
 mod options;
 mod raft_types;
 mod requests;
+mod snapshot_data;
 mod state;
 mod storage;
 mod store;
@@ -48,5 +49,5 @@ pub use network::messages::{
 };
 pub use network::transport::{PeerError, PeerFuture, PeerTransport};
 pub use options::{MetaOptions, Start};
-pub use state::watch::{Watch, WatchClosed, WatchReceiver};
+pub use state::watch::{Watch, WatchClosed, WatchItems, WatchReceiver};
 pub use store::MetaStore;

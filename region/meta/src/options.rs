@@ -25,11 +25,25 @@ pub struct MetaOptions {
     pub transport: Option<Arc<dyn PeerTransport>>,
     /// The size limits that this node enforces while it leads.
     pub admission: Admission,
+    /// A higher limit for new data, which applies once no member holds the whole state in memory.
+    pub raised_limit: Option<u64>,
+    /// Growth of the log at which a snapshot is due at the latest. The log is in memory, and so are the values that it has changed.
+    pub log_bytes_max: u64,
 }
 
 impl MetaOptions {
+    /// A longer log saves few writes, and delays the start.
+    pub const LOG_BYTES_MAX: u64 = 256 << 20;
+
     /// A region whose metadata lives on this node alone.
     pub fn single(node: NodeId) -> Self {
-        Self { node, start: Start::Bootstrap, transport: None, admission: Admission::default() }
+        Self {
+            node,
+            start: Start::Bootstrap,
+            transport: None,
+            admission: Admission::default(),
+            raised_limit: None,
+            log_bytes_max: Self::LOG_BYTES_MAX,
+        }
     }
 }

@@ -1,9 +1,9 @@
 //! The types that openraft is instantiated with.
 
+use crate::snapshot_data::SnapshotData;
 use meta_api::{MetaRequest, MetaResponse};
 use openraft::EntryPayload;
 use serde::{Deserialize, Serialize};
-use std::io::Cursor;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -74,13 +74,14 @@ openraft::declare_raft_types!(
         R = WriteResponses,
         NodeId = u64,
         Node = openraft::EmptyNode,
-        SnapshotData = Cursor<Vec<u8>>,
+        SnapshotData = SnapshotData,
 );
 
 pub(crate) type Entry = openraft::Entry<RaftTypes>;
 pub(crate) type LogId = openraft::LogId<u64>;
 pub(crate) type Membership = openraft::Membership<u64, openraft::EmptyNode>;
 pub(crate) type Raft = openraft::Raft<RaftTypes>;
+pub(crate) type SnapshotChunk = openraft::raft::InstallSnapshotRequest<RaftTypes>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<u64, openraft::EmptyNode>;
 pub(crate) type StorageError = openraft::StorageError<u64>;
 pub(crate) type StoredMembership = openraft::StoredMembership<u64, openraft::EmptyNode>;

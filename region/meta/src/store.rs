@@ -187,7 +187,7 @@ fn expect_peers(raft: &Raft, applied: &SharedApplied, vote_floor: &VoteFloor, pe
 }
 
 async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks), OpenError> {
-    let MetaOptions { node, start, transport, admission } = options;
+    let MetaOptions { node, start, transport, admission, raised_limit, log_bytes_max } = options;
     let peers = if transport.is_some() { Peers::Reachable } else { Peers::None };
     let (mut log, machine) = open_directory(&files.dir, node.0, files.options, peers, &files.fatal)?;
     let last = log.get_log_state().await.map_err(raft_error)?.last_log_id;
@@ -209,17 +209,19 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let (leads, leadership) = watch::channel(Leadership::default());
     let leader_tracker = LeaderTracker::new(node, &raft, client, role.clone(), applied.clone());
     let transfer = Arc::new(LeadershipTransfer::new(raft.clone(), leader_tracker.clone(), space.clone()));
-    let compaction = Arc::new(Compaction::new(raft.clone(), Arc::clone(&wal), applied.clone(), Arc::clone(&snapshots)));
+    let compaction =
+        Compaction::new(raft.clone(), Arc::clone(&wal), applied.clone(), Arc::clone(&snapshots), log_bytes_max);
+    let compaction = Arc::new(compaction);
     let (write_sender, writes) = WriteQueue::new(WriteQueueParts {
         raft: raft.clone(),
         leader_tracker: leader_tracker.clone(),
         transfer: Arc::clone(&transfer),
         compaction: Arc::clone(&compaction),
         counters: Arc::clone(&counters),
-        admission: AdmissionControl::new(admission, applied.clone(), leader_tracker.clone()),
+        admission: AdmissionControl::new(admission, raised_limit, applied.clone(), leader_tracker.clone()),
         fatal: files.fatal,
     });
-    let apply_ahead = ApplyAhead::new(applied.clone(), log_reader.clone(), leader_tracker.clone());
+    let apply_ahead = ApplyAhead::new(applied.clone(), log_reader.clone(), leader_tracker.clone(), log_bytes_max);
     let (read_sender, reads) =
         ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer), Arc::clone(&apply_ahead), last);
     let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());

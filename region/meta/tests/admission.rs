@@ -5,8 +5,9 @@ use base::NodeId;
 use meta::{MemberChange, Start};
 use meta_api::{Admission, MetaResponse};
 
-async fn region() -> Cluster {
+async fn region(raised_limit: Option<u64>) -> Cluster {
     let mut cluster = Cluster::bootstrap().await;
+    cluster.raised_limit = raised_limit;
     cluster.admission = Admission {
         growth_prefixes: &["/topics/"],
         growth_bytes_max: 1_000,
@@ -34,7 +35,7 @@ fn has_marker(cluster: &Cluster, node: u64) -> bool {
 
 #[tokio::test]
 async fn the_leader_refuses_new_data_and_answers_the_rest_of_its_batch() {
-    let cluster = region().await;
+    let cluster = region(None).await;
     let follower = cluster.node(cluster.followers().await[0]);
     must_put(&follower, "/topics/a", &"x".repeat(900)).await;
     let text = "x".repeat(200);
@@ -48,7 +49,7 @@ async fn the_leader_refuses_new_data_and_answers_the_rest_of_its_batch() {
 
 #[tokio::test]
 async fn the_marker_waits_for_every_connected_node_and_is_replayed_after_a_restart() {
-    let mut cluster = region().await;
+    let mut cluster = region(None).await;
     let leader = cluster.leader(1, None).await.0;
     let [older, other] = cluster.followers().await;
     *cluster.network.older.lock().unwrap() = Some(NodeId(older));
@@ -60,4 +61,26 @@ async fn the_marker_waits_for_every_connected_node_and_is_replayed_after_a_resta
     cluster.stop(NodeId(other)).await;
     cluster.start(other, Start::Join).await;
     assert_eq!(value(&cluster.node(other), "/list").await.as_deref(), Some("trimmed"));
+}
+
+#[tokio::test]
+async fn the_raised_limit_waits_for_an_older_node() {
+    let cluster = region(Some(10_000)).await;
+    let leader = cluster.leader(1, None).await.0;
+    *cluster.network.older.lock().unwrap() = Some(NodeId(cluster.followers().await[0]));
+    must_put(&cluster.node(leader), "/topics/a", &"x".repeat(900)).await;
+    let response = cluster.node(leader).request(put("/topics/b", &"x".repeat(200))).await;
+    assert!(matches!(&response, MetaResponse::Refused { reason } if reason.contains("is 1000")), "{response:?}");
+    assert!(!has_marker(&cluster, leader), "AdmissionControl I2");
+}
+
+#[tokio::test]
+async fn the_raised_limit_applies_when_all_nodes_support_it() {
+    let cluster = region(Some(10_000)).await;
+    let follower = cluster.node(cluster.followers().await[0]);
+    must_put(&follower, "/topics/a", &"x".repeat(9_000)).await;
+    assert!(has_marker(&cluster, cluster.leader(1, None).await.0));
+    let response = follower.request(put("/topics/b", &"x".repeat(2_000))).await;
+    assert!(matches!(&response, MetaResponse::Refused { reason } if reason.contains("is 10000")), "{response:?}");
+    must_put(&follower, "/owner", &"x".repeat(2_000)).await;
 }

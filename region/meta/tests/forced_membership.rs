@@ -9,7 +9,7 @@ async fn recover_on(cluster: &Cluster, node: u64) {
     let survivor = cluster.node(node);
     assert!(!survivor.could_elect(&BTreeSet::from([NodeId(node)])));
     let logged = survivor.logged_state().unwrap();
-    assert!(logged.state.get("/before").is_some());
+    assert!(logged.state.find("/before").is_some());
     survivor.force_membership(&logged, vec![put("/recovered", "1")], &BTreeSet::new()).await.unwrap();
 }
 

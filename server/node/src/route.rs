@@ -44,6 +44,7 @@ use membership::{
     Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
     View,
 };
+use meta_api::MetaEvent;
 use offloader::{Collector, JournalEffect, Journals, Uploader, UploaderEffect};
 use std::collections::{BTreeSet, VecDeque};
 use wire::cluster::ClusterFrame;
@@ -204,6 +205,19 @@ impl Node {
         self.finish_step(now, first_output, out);
     }
 
+    /// Handles the snapshot of the metadata as one [`Input::MetaEvents`], without having the records of all topics in memory.
+    pub fn load_metadata(
+        &mut self,
+        now: Now,
+        records: Vec<MetaEvent>,
+        topics: impl Iterator<Item = MetaEvent>,
+        out: &mut Vec<Output>,
+    ) {
+        let first_output = out.len();
+        self.handle_meta_events(now, records, topics);
+        self.finish_step(now, first_output, out);
+    }
+
     /// Ends a step whose outputs begin at `first_output`.
     fn finish_step(&mut self, now: Now, first_output: usize, out: &mut Vec<Output>) {
         self.route(now, out);
@@ -231,7 +245,7 @@ impl Node {
             Input::Relay(input) => self.handle_relay(now, input),
             Input::Disk(input) => disks::handle(self, now, input, out),
             Input::Meta { id, response } => self.dispatch_meta(now, id, response),
-            Input::MetaEvents(events) => self.handle_meta_events(now, events),
+            Input::MetaEvents(events) => self.handle_meta_events(now, events, std::iter::empty()),
             Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
@@ -268,7 +282,7 @@ impl Node {
         }
     }
 
-    fn handle_meta_events(&mut self, now: Now, events: Vec<meta_api::MetaEvent>) {
+    fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>, topics: impl Iterator<Item = MetaEvent>) {
         // This node may have been taken for dead, or another may have died before it sent its delete requests.
         if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
             self.search_orphans_soon(now);
@@ -277,7 +291,8 @@ impl Node {
         self.review_faults_after(now, &events);
 
         // The broker applies the events to the view of the metadata, which all the components below read.
-        self.send_to_broker(now, BrokerInput::MetaEvents(events));
+        self.broker.apply_metadata(now, &mut events.into_iter().chain(topics));
+        self.queue_broker_effects();
         shards::refresh(self, now);
         gateways::refresh(self, now);
         self.with_admin(|admin, core, fx| admin.poll(now, core, fx));

@@ -143,7 +143,7 @@ impl Server {
         }
 
         // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader.
-        let mut storage = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
+        let (mut storage, topics) = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
         drop(recovery_ports);
         if cluster.is_none() {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
@@ -175,7 +175,8 @@ impl Server {
             shards::brokers(&config, &options, secrets, storage.internal_key.as_ref(), name_detected, seed);
         let bookie = disk_set(&config, me, logs);
         let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage);
-        let regions = feed_snapshot(&mut nodes, clock, &storage.watch);
+        let regions = feed_snapshot(&mut nodes, clock, &storage.watch, &topics);
+        drop(topics);
         geo.set_peers(&config.region, &regions);
 
         // 9. The shards' threads, after all that executes their effects.
@@ -346,7 +347,7 @@ fn spawn_size_monitors(
     task::spawn(pool, "limits", crate::metrics::limits::export(accounts.clone(), metrics.clone()));
     task::spawn(pool, "memory", memory::watch(resources, shards.clone(), accounts, metrics.clone()));
     task::spawn(pool, "history", crate::sampler::sample(shards.first().clone()));
-    task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
+    task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), config.metadata_limit_bytes(), metrics.clone()));
     volume::spawn(config, metrics, pool);
 }
 

@@ -12,8 +12,8 @@ use crate::shard_set::ShardSet;
 use crate::stop;
 use base::RegionName;
 use membership::NodeRecord;
-use meta::Watch;
-use meta_api::MetaEvent;
+use meta::{Watch, WatchItems};
+use meta_api::{MetaEvent, Versioned};
 use node::{Input, Node};
 use std::collections::BTreeMap;
 use tenancy::ClusterData;
@@ -129,18 +129,25 @@ pub(crate) fn feed_snapshot(
     shards: &mut [(Node, Vec<node::Output>)],
     clock: Clock,
     watch: &Watch,
+    topics: &WatchItems,
 ) -> BTreeMap<RegionName, ClusterData> {
     let mut clusters = BTreeMap::new();
-    let mut events = Vec::with_capacity(watch.items.len());
     for (key, versioned) in &watch.items {
         apply_cluster_change(&mut clusters, key, Some(&versioned.value));
-        let value = Some(versioned.value.clone());
-        events.push(MetaEvent { revision: versioned.version, key: key.clone(), value });
     }
-    for (events, (node, out)) in std::iter::repeat_n(events, shards.len()).zip(shards) {
-        node.handle(clock.now(), Input::MetaEvents(events), out);
+    for (node, out) in shards {
+        let records = watch.items.iter().cloned().map(put_event).collect();
+        let topics = topics.read().map(|read| match read {
+            Ok(item) => put_event(item),
+            Err(reason) => stop::storage_failed("the metadata snapshot", &reason),
+        });
+        node.load_metadata(clock.now(), records, topics, out);
     }
     clusters
+}
+
+fn put_event((key, item): (String, Versioned)) -> MetaEvent {
+    MetaEvent { revision: item.version, key, value: Some(item.value) }
 }
 
 pub(crate) async fn watch(
@@ -158,7 +165,7 @@ pub(crate) async fn watch(
             apply_node_change(watchers, key, Some(&found.value));
         }
     }
-    watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
+    watch.items = Vec::new(); // Free the snapshot.
     loop {
         let sent = match responses.next(&mut watch).await {
             Next::Response(AfterChanges::Response { shard, id, response }) => {

@@ -4,8 +4,8 @@
 //! the writes that keep a region running and let it shrink: takeovers, cursor ledgers, usage records, policies.
 //!
 //! The state machine has a fixed limit of its own, [`STATE_BYTES_MAX`], which counts every put in full. That rule is replicated,
-//! so it stays as it is and nodes of all versions apply the same log identically. A store reaches it only if an older version
-//! filled it, or the reserve is in use. The leader then starts the log entry with [`MetaRequest::admitted_marker`].
+//! so it stays as it is and nodes of all versions apply the same log identically. For a store that may reach it, the leader
+//! starts the log entry with [`MetaRequest::admitted_marker`].
 //!
 //! **Invariants**
 //! - I1  a write that does not grow the store is never refused.
@@ -16,12 +16,11 @@
 //!
 //! **Tests**  below.
 
-use crate::limits::{STATE_BYTES_MAX, put_bytes};
-use crate::state::len_u64;
-use crate::{Compare, MetaRequest, MetaState, Write};
+use crate::limits::{STATE_BYTES_MAX, len_u64, put_bytes};
+use crate::{Compare, Items, MetaRequest, MetaState, Write};
 use std::collections::BTreeMap;
 
-/// Size of the store from which new data is refused.
+/// Size of the store from which new data is refused, unless the limit is [raised](Admission::raised_to).
 pub const GROWTH_BYTES_MAX: u64 = STATE_BYTES_MAX - RESERVE_BYTES;
 const RESERVE_BYTES: u64 = 64 << 20;
 /// Never written, so that a condition on its absence holds in every version.
@@ -82,13 +81,26 @@ impl Default for Admission {
 }
 
 impl Admission {
+    /// These rules with a higher limit for new data, and the same reserve.
+    #[must_use]
+    pub fn raised_to(self, growth_bytes_max: u64) -> Self {
+        Self {
+            growth_prefixes: self.growth_prefixes,
+            growth_bytes_max,
+            // Early, because entries that are not applied yet may take the store over the fixed limit.
+            unmarked_bytes_max: self.growth_bytes_max,
+            bytes_max: growth_bytes_max.saturating_add(self.bytes_max - self.growth_bytes_max),
+        }
+    }
+
     /// Checks requests that are to be applied to `state` in this order. Entries that are proposed but not yet applied are not
     /// counted; they are far smaller than the reserve.
-    pub fn plan(&self, state: &MetaState, requests: &[MetaRequest]) -> AdmissionPlan {
+    pub fn plan(&self, state: &MetaState<impl Items>, requests: &[MetaRequest]) -> AdmissionPlan {
         let mut plan = AdmissionPlan::default();
         let mut size = state.bytes();
         let all_puts: u64 = requests.iter().map(gross_bytes).sum();
         if size + all_puts <= self.growth_bytes_max {
+            plan.needs_marker = all_puts > 0 && size + all_puts > self.unmarked_bytes_max;
             return plan;
         }
         for (index, request) in requests.iter().enumerate() {
@@ -97,7 +109,7 @@ impl Admission {
             if growth > 0 && size + growth > limit && conditions_hold(state, request) {
                 let reason = format!(
                     "the region's metadata store is full ({size} bytes, the limit is {limit}): shorten retention, consume \
-                     backlogs or delete topics"
+                     backlogs, delete topics, or raise storage.metadata_limit_bytes"
                 );
                 plan.rejections.insert(index, reason);
                 continue;
@@ -109,11 +121,11 @@ impl Admission {
         plan
     }
 
-    fn is_new_data(&self, state: &MetaState, request: &MetaRequest) -> bool {
+    fn is_new_data(&self, state: &MetaState<impl Items>, request: &MetaRequest) -> bool {
         let MetaRequest::Txn { compare, writes } = request else { return false };
         let creates = |write: &Write| match write {
             Write::Put { key, .. } => {
-                self.growth_prefixes.iter().any(|prefix| key.starts_with(prefix)) && state.get(key).is_none()
+                self.growth_prefixes.iter().any(|prefix| key.starts_with(prefix)) && state.find(key).is_none()
             }
             Write::Delete { .. } => false,
         };
@@ -121,7 +133,7 @@ impl Admission {
     }
 }
 
-fn conditions_hold(state: &MetaState, request: &MetaRequest) -> bool {
+fn conditions_hold(state: &MetaState<impl Items>, request: &MetaRequest) -> bool {
     let MetaRequest::Txn { compare, .. } = request else { return true };
     compare.iter().all(|condition| state.check_condition(condition).is_ok())
 }
@@ -136,7 +148,7 @@ fn gross_bytes(request: &MetaRequest) -> u64 {
 }
 
 /// Bytes by which the store grows; 0 if it does not. Counters take a few bytes in all and count as 0.
-fn net_growth(state: &MetaState, request: &MetaRequest) -> u64 {
+fn net_growth(state: &MetaState<impl Items>, request: &MetaRequest) -> u64 {
     let MetaRequest::Txn { writes, .. } = request else { return 0 };
     let mut after: BTreeMap<&str, usize> = BTreeMap::new();
     for write in writes {
@@ -145,7 +157,7 @@ fn net_growth(state: &MetaState, request: &MetaRequest) -> u64 {
             Write::Delete { key } => after.insert(key, 0),
         };
     }
-    let before: usize = after.keys().filter_map(|key| Some(key.len() + state.get(key)?.value.len())).sum();
+    let before: usize = after.keys().filter_map(|key| Some(key.len() + state.find(key)?.value.len())).sum();
     len_u64(after.values().sum::<usize>().saturating_sub(before))
 }
 
@@ -171,7 +183,7 @@ mod tests {
         state
     }
 
-    fn plan(state: &MetaState, requests: &[MetaRequest]) -> (Vec<usize>, bool) {
+    fn plan(state: &MetaState<impl Items>, requests: &[MetaRequest]) -> (Vec<usize>, bool) {
         let plan = Admission { growth_prefixes: &["/topics/"], ..Admission::default() }.plan(state, requests);
         (plan.rejections.into_keys().collect(), plan.needs_marker)
     }
@@ -213,6 +225,21 @@ mod tests {
     fn above_every_limit_only_writes_that_do_not_grow_are_admitted() {
         let requests = [txn(&[], &[put("/list", 1_001)]), txn(&[Compare::growth()], &[put("/list", 1_000)]), trim()];
         assert_eq!(plan(&store(2 * STATE_BYTES_MAX), &requests), (vec![0], true), "Admission I1");
+    }
+
+    #[test]
+    fn a_raised_limit_marks_every_entry_near_the_fixed_limit_and_keeps_the_reserve() {
+        let limit = 4 * STATE_BYTES_MAX;
+        let rules = Admission { growth_prefixes: &["/topics/"], ..Admission::default() }.raised_to(limit);
+        let requests = [txn(&[], &[put("/topics/a", 50)]), txn(&[], &[put("/owner", 500)])];
+        let plan = |bytes| {
+            let plan = rules.plan(&store(bytes), &requests);
+            (plan.rejections.len(), plan.needs_marker)
+        };
+        assert_eq!(plan(GROWTH_BYTES_MAX / 2), (0, false));
+        assert_eq!(plan(GROWTH_BYTES_MAX), (0, true));
+        assert_eq!(plan(limit), (1, true));
+        assert_eq!(plan(limit + 2 * RESERVE_BYTES), (2, false));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The API of a region's versioned key-value store: compare-and-put, range read, watch.
 //!
 //! Requests, responses and events as plain data, and [`MetaState`], the pure state machine behind every implementation (openraft
-//! in `meta`, the ideal and the flaky store in `sim`).
+//! in `meta`, the ideal and the flaky store in `sim`). As a [`PagedState`] it reads most items from a snapshot instead of memory.
 //!
 //! **Invariants**  I1–I4 of [`MetaState`]; every implementation of the store keeps them, and adds:
 //! - a read is linearizable: it sees every write that was acknowledged before the read was sent;
@@ -13,19 +13,23 @@
 
 mod admission;
 mod codec;
-mod frozen;
+mod items;
 mod limits;
+mod paged;
 mod snapshot;
 mod state;
 
 pub use admission::{Admission, AdmissionPlan, GROWTH_BYTES_MAX};
 pub use codec::DecodeError;
-pub use frozen::FrozenView;
+pub use items::{Items, MemoryItems, ReadError};
 pub use limits::{
     COMPARES_MAX, KEY_BYTES_MAX, RANGE_BYTES_MAX, RANGE_ITEMS_MAX, STATE_BYTES_MAX, VALUE_BYTES_MAX, WRITES_BYTES_MAX,
     WRITES_MAX,
 };
-pub use snapshot::SnapshotError;
+pub use paged::{PagedItems, PagedState, Prefetch};
+pub use snapshot::format::SnapshotError;
+pub use snapshot::index::{SnapshotIndex, SnapshotIndexer};
+pub use snapshot::reader::{IndexedSnapshot, SnapshotSource};
 pub use state::MetaState;
 
 use bytes::Bytes;
@@ -59,6 +63,15 @@ impl Compare {
         match version {
             Some(version) => Self::Version { key, version },
             None => Self::Absent { key },
+        }
+    }
+
+    /// Its key or prefix.
+    fn key(&self) -> Option<&str> {
+        match self {
+            Self::Absent { key } | Self::Version { key, .. } | Self::Exists { key } => Some(key),
+            Self::NoneWithPrefix { prefix } => Some(prefix),
+            Self::Admitted => None,
         }
     }
 }
@@ -113,6 +126,17 @@ impl MetaRequest {
     /// The limit that the request violates regardless of state, so that it can be rejected without replication.
     pub fn limit_violation(&self) -> Option<String> {
         limits::check_limits(self)
+    }
+
+    /// The keys that it reads or writes, or at which it starts a scan.
+    fn keys(&self) -> impl Iterator<Item = &str> {
+        let (single, compare, writes) = match self {
+            Self::Get { key } | Self::Reserve { key, .. } => (Some(key), &[][..], &[][..]),
+            Self::Range { prefix, after, .. } => (after.as_ref().or(Some(prefix)), &[][..], &[][..]),
+            Self::Txn { compare, writes } => (None, &compare[..], &writes[..]),
+        };
+        let written = writes.iter().map(|(Write::Put { key, .. } | Write::Delete { key })| key);
+        single.into_iter().chain(written).map(String::as_str).chain(compare.iter().filter_map(Compare::key))
     }
 }
 

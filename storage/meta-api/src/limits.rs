@@ -18,7 +18,7 @@ pub const RANGE_ITEMS_MAX: usize = 10_000;
 /// Bytes of keys and values of one range response; an oversized first item is still returned, so that paging progresses.
 pub const RANGE_BYTES_MAX: usize = 8 << 20;
 /// Bytes of all keys and values together, plus the puts of the next transaction. Above it puts are refused, whatever they
-/// replace. The leader's [`crate::Admission`] keeps the store below it.
+/// replace, unless the leader's [`crate::Admission`] has marked their log entry.
 pub const STATE_BYTES_MAX: u64 = 1 << 30;
 
 /// Why a request breaks a limit, or `None` when it keeps them all.
@@ -44,7 +44,7 @@ fn check_txn(compare: &[Compare], writes: &[Write]) -> Option<String> {
     if bytes > WRITES_BYTES_MAX {
         return Some(format!("{bytes} bytes, a transaction takes at most {WRITES_BYTES_MAX}: split it"));
     }
-    let conditions = compare.iter().find_map(|c| check_key(compare_key(c)));
+    let conditions = compare.iter().filter_map(Compare::key).find_map(check_key);
     conditions.or_else(|| writes.iter().find_map(check_write))
 }
 
@@ -61,12 +61,8 @@ fn check_key(key: &str) -> Option<String> {
     (key.len() > KEY_BYTES_MAX).then(|| format!("key of {} bytes, the limit is {KEY_BYTES_MAX}", key.len()))
 }
 
-fn compare_key(compare: &Compare) -> &str {
-    match compare {
-        Compare::Absent { key } | Compare::Version { key, .. } | Compare::Exists { key } => key,
-        Compare::NoneWithPrefix { prefix } => prefix,
-        Compare::Admitted => "",
-    }
+pub(crate) fn len_u64(len: usize) -> u64 {
+    u64::try_from(len).unwrap_or(u64::MAX)
 }
 
 /// Bytes that the puts of a transaction may add at most.

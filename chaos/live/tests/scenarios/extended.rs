@@ -222,6 +222,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("power_cut.py", 18),
     // A disk without a free byte keeps no other node from writing metadata.
     timed("full_metadata.py", 151),
+    // Metadata that is read from the snapshot file reaches a lagging node, and outlasts a kill of all nodes.
+    busy("large_metadata.py", 40),
     // Three nodes that disagree about the time keep order and owners.
     timed("wrong_clocks.py", 16),
     // Three nodes lose one after the other and publishing pauses no longer than for the first.

@@ -80,7 +80,7 @@ fn only_a_super_user_recovers_and_must_name_the_survivors() {
 #[test]
 fn the_owner_stamp_passes_what_the_lost_nodes_may_have_written() {
     let stamp = OwnerStamp { bucket: "b".to_owned(), directory: "d".to_owned(), id: 1, value: StampValue::Count(5) };
-    let mut metadata = MetaState::default();
+    let mut metadata = MetaState::new();
     let value = serde_json::to_vec(&stamp).unwrap().into();
     let writes = vec![Write::Put { key: offload::keys::OWNER.to_owned(), value }];
     metadata.apply(&MetaRequest::Txn { compare: Vec::new(), writes });

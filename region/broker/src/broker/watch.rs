@@ -32,7 +32,15 @@ impl Broker {
         prefixes
     }
 
-    pub(super) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
+    /// Handles the events as one [`BrokerInput::MetaEvents`](api::io::BrokerInput::MetaEvents), taking one at a time.
+    pub fn apply_metadata(&mut self, now: Now, events: &mut dyn Iterator<Item = MetaEvent>) {
+        self.out.wall_ms = now.wall_ms;
+        self.begin_step(now);
+        self.handle_meta_events(now, events);
+        self.finish_step(now);
+    }
+
+    pub(super) fn handle_meta_events(&mut self, now: Now, events: impl IntoIterator<Item = MetaEvent>) {
         let mut namespaces = BTreeSet::new();
         let mut split = BTreeSet::new();
         let mut revoked = RevocationScope::default();

@@ -17,7 +17,7 @@ use crate::network::messages::{PeerRequest, PeerResponse};
 use crate::raft_types::{Entry, LogId, Membership, Vote, WriteBatch};
 use crate::state::applied::Applied;
 use base::NodeId;
-use meta_api::{MetaRequest, MetaState};
+use meta_api::{MetaRequest, PagedState};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{CommittedLeaderId, EntryPayload};
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub struct LogEnd(Option<LogId>);
 /// The metadata that results from a node's whole log, including the entries that it does not know to be committed.
 #[derive(Debug)]
 pub struct LoggedState {
-    pub state: MetaState,
+    pub state: PagedState,
     end: LogEnd,
 }
 
@@ -56,15 +56,15 @@ impl MetaHandle {
         !voter_sets.is_empty() && voter_sets.iter().all(is_majority)
     }
 
-    /// Copies the whole state, so call it where blocking is allowed.
+    /// Applies the rest of the log to a fork of the state, so call it where blocking is allowed.
     ///
     /// # Errors
     /// If the log lacks entries that are applied.
     pub fn logged_state(&self) -> Result<LoggedState, String> {
         let mut copy = Applied::default();
         {
-            let applied = self.parts.applied.read();
-            copy.replace(applied.state.clone(), applied.last, applied.membership.clone(), &[]);
+            let mut applied = self.parts.applied.write();
+            copy.replace(applied.state.fork(), applied.last, applied.membership.clone(), &[]);
         }
         let rest = self.parts.log.lock().range(copy.next_index()..);
         for entry in &rest {
@@ -87,6 +87,9 @@ impl MetaHandle {
         changes: Vec<MetaRequest>,
         learners: &BTreeSet<NodeId>,
     ) -> Result<(), String> {
+        if let Some(failure) = from.state.failure() {
+            return Err(failure.to_string());
+        }
         let parts = &self.parts;
         let me = parts.node.0;
         let term = parts.raft.metrics().borrow().current_term + SKIPPED_TERMS;

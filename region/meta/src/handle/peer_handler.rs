@@ -5,16 +5,14 @@ use crate::election::leadership_transfer::LEADER_SPACE_BYTES;
 use crate::handle::HandleParts;
 use crate::network::messages::{FRAME_BYTES_MAX, PeerRequest, PeerResponse, RequestChunk, WriteOutcome};
 use crate::network::transport::PeerError;
-use crate::raft_types::{HEARTBEAT_MS, RaftTypes, Vote, WriteBatch, log_bytes};
+use crate::raft_types::{HEARTBEAT_MS, RaftTypes, SnapshotChunk, Vote, WriteBatch, log_bytes};
 use crate::requests::read_queue::ReadIndexError;
-use crate::storage::snapshots::Reservation;
+use crate::storage::snapshots::{ChunkError, ChunkOutcome};
 use base::NodeId;
 use meta_api::MetaResponse;
-use openraft::error::RaftError;
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse, VoteRequest,
-};
-use openraft::{Snapshot, SnapshotMeta};
+use openraft::error::{InstallSnapshotError, SnapshotMismatch};
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotResponse, VoteRequest};
+use openraft::{Snapshot, SnapshotMeta, SnapshotSegmentId};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -53,7 +51,7 @@ async fn dispatch(parts: &HandleParts, request: PeerRequest) -> Result<PeerRespo
             .await
             .map(PeerResponse::PreVote)
             .ok_or_else(|| failed(parts.node, "it has stopped")),
-        PeerRequest::Snapshot(request) => snapshot(parts, request).await,
+        PeerRequest::Snapshot(chunk) => while_renewing_lease(parts, chunk.vote, snapshot(parts, chunk)).await,
         PeerRequest::Chunk(chunk) => receive_chunk(parts, &chunk).await,
         PeerRequest::Write(batch) => Ok(PeerResponse::Write(write(parts, batch).await)),
         PeerRequest::ReadIndex => match parts.reads.read_index().await {
@@ -70,6 +68,7 @@ async fn dispatch(parts: &HandleParts, request: PeerRequest) -> Result<PeerRespo
         },
         PeerRequest::Membership => Ok(PeerResponse::Membership(parts.applied.read().membership.clone())),
         PeerRequest::SupportsAdmitted => Ok(PeerResponse::SupportsAdmitted),
+        PeerRequest::SupportsLargeState => Ok(PeerResponse::SupportsLargeState),
         PeerRequest::Committed { from } => Ok(PeerResponse::Committed(parts.apply_ahead.committed_entries(from))),
         PeerRequest::HasSpace => Ok(PeerResponse::HasSpace(parts.transfer.space().ensure(LEADER_SPACE_BYTES).await)),
     }
@@ -87,53 +86,61 @@ async fn vote(parts: &HandleParts, request: VoteRequest<u64>) -> Result<PeerResp
     parts.raft.vote(request).await.map(PeerResponse::Vote).map_err(|error| failed(parts.node, error))
 }
 
-/// Accepts a snapshot chunk if there is space for the whole snapshot. Each chunk counts as a heartbeat, because the leader sends
-/// nothing else meanwhile.
-async fn snapshot(parts: &HandleParts, request: InstallSnapshotRequest<RaftTypes>) -> Result<PeerResponse, PeerError> {
-    let vote = request.vote;
-    renew_lease(parts, vote).await;
-    let bytes = request.offset + u64::try_from(request.data.len()).unwrap_or(u64::MAX);
-    let snapshots = Arc::clone(&parts.snapshots);
-    let is_first = request.offset == 0;
-    let is_last = request.done;
-    let space = match (parts.transfer.space().ensure(LEADER_SPACE_BYTES).await, is_first || is_last) {
-        (false, _) => Reservation::NoSpace,
-        (true, false) => Reservation::Granted,
-        (true, true) => {
-            let asked = tokio::task::spawn_blocking(move || snapshots.reserve(bytes, is_first, is_last));
-            asked.await.unwrap_or(Reservation::NoSpace)
-        }
-    };
-    let in_memory = parts.apply_ahead.take_chunk(&request, matches!(space, Reservation::NoSpace));
-    if let Some(wants_more) = while_renewing_lease(parts, vote, in_memory).await {
-        parts.transfer.record_stored(false);
-        if wants_more {
-            return Ok(PeerResponse::Snapshot(InstallSnapshotResponse { vote }));
-        }
-        parts.snapshots.release();
-        return Err(failed(parts.node, NO_SPACE));
+/// Stores a snapshot chunk, and passes the snapshot to Raft once it is complete. Each chunk counts as a heartbeat, because the
+/// leader sends nothing else meanwhile.
+async fn snapshot(parts: &HandleParts, chunk: SnapshotChunk) -> Result<PeerResponse, PeerError> {
+    renew_lease(parts, chunk.vote).await;
+    let vote =
+        parts.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(|error| failed(parts.node, error))?;
+    let is_from_leader = chunk.vote >= vote;
+    if !is_from_leader {
+        return Ok(PeerResponse::Snapshot(InstallSnapshotResponse { vote }));
     }
-    match space {
-        Reservation::Granted => (),
-        Reservation::Busy => return Err(failed(parts.node, STILL_WRITING)),
-        Reservation::NoSpace => {
+
+    let chunk = Arc::new(chunk);
+    let outcome = store_chunk(parts, Arc::clone(&chunk)).await;
+    let is_full = matches!(outcome, Err(ChunkError::NoSpace));
+    if let Some(wants_more) = parts.apply_ahead.take_chunk(&chunk, is_full).await {
+        parts.transfer.record_stored(false);
+        let response = PeerResponse::Snapshot(InstallSnapshotResponse { vote });
+        return if wants_more { Ok(response) } else { Err(failed(parts.node, NO_SPACE)) };
+    }
+
+    let response = match outcome {
+        Ok(ChunkOutcome::Stored) => InstallSnapshotResponse { vote },
+        Ok(ChunkOutcome::Complete(data)) => {
+            let snapshot = Snapshot { meta: chunk.meta.clone(), snapshot: Box::new(data) };
+            let installed = parts.raft.install_full_snapshot(chunk.vote, snapshot).await;
+            let snapshots = Arc::clone(&parts.snapshots);
+            let _ = tokio::task::spawn_blocking(move || snapshots.discard_unneeded()).await;
+            installed.map_err(|error| failed(parts.node, error))?.into()
+        }
+        Ok(ChunkOutcome::OutOfOrder) => return Ok(restart_transfer(&chunk)),
+        Ok(ChunkOutcome::Busy) => return Err(failed(parts.node, STILL_WRITING)),
+        Err(ChunkError::Failed(reason)) => return Err(failed(parts.node, reason)),
+        Err(ChunkError::NoSpace) => {
             parts.transfer.record_stored(false);
             return Err(failed(parts.node, NO_SPACE));
         }
+    };
+    parts.transfer.record_stored(true);
+    Ok(PeerResponse::Snapshot(response))
+}
+
+async fn store_chunk(parts: &HandleParts, chunk: Arc<SnapshotChunk>) -> Result<ChunkOutcome, ChunkError> {
+    if !parts.transfer.space().ensure(LEADER_SPACE_BYTES).await {
+        return Err(ChunkError::NoSpace);
     }
-    let installed = while_renewing_lease(parts, vote, parts.raft.install_snapshot(request)).await;
-    if is_last {
-        parts.snapshots.release();
-    }
-    match installed {
-        Ok(response) => {
-            parts.transfer.record_stored(true);
-            Ok(PeerResponse::Snapshot(response))
-        }
-        // The sender needs this exact error: it restarts the snapshot from the first chunk.
-        Err(RaftError::APIError(error)) => Ok(PeerResponse::SnapshotRefused(error)),
-        Err(RaftError::Fatal(error)) => Err(failed(parts.node, error)),
-    }
+    let snapshots = Arc::clone(&parts.snapshots);
+    let stored = tokio::task::spawn_blocking(move || snapshots.receive(&chunk)).await;
+    stored.map_err(|error| ChunkError::Failed(error.to_string()))?
+}
+
+/// The sender needs this exact error to restart the snapshot from the first chunk.
+fn restart_transfer(chunk: &SnapshotChunk) -> PeerResponse {
+    let segment = |offset| SnapshotSegmentId { id: chunk.meta.snapshot_id.clone(), offset };
+    let mismatch = SnapshotMismatch { expect: segment(0), got: segment(chunk.offset) };
+    PeerResponse::SnapshotRefused(InstallSnapshotError::SnapshotMismatch(mismatch))
 }
 
 /// Buffers a chunk, and handles the request once it is complete.

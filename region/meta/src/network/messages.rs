@@ -37,7 +37,7 @@ pub(crate) const SNAPSHOT_CHUNK_BYTES: u64 = 256 << 10;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
 /// Assumed minimum rate of decoding, writing and fsyncing a snapshot before its last chunk is acknowledged.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
-/// Install timeout for the largest state.
+/// The longest install timeout. Only the fsync of the last chunks and the events for the watchers remain by then.
 pub(crate) const INSTALL_WAIT_MAX: Duration =
     Duration::from_secs(RESPONSE_TIMEOUT.as_secs() + 2 * STATE_BYTES_MAX / INSTALL_BYTES_PER_SECOND);
 /// The format that this version writes and reads.
@@ -72,6 +72,9 @@ pub enum PeerRequest {
     Committed {
         from: u64,
     },
+    /// Whether the receiver reads its state from disk, and so can have more than fits in memory. An older node cannot decode this
+    /// request.
+    SupportsLargeState,
 }
 
 /// The response to the request of the same name, unless noted otherwise.
@@ -97,6 +100,7 @@ pub enum PeerResponse {
     SupportsAdmitted,
     /// `None`: they are not in the log.
     Committed(Option<Vec<Entry>>),
+    SupportsLargeState,
 }
 
 /// The outcome of one write.

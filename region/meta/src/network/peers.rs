@@ -166,7 +166,7 @@ impl RaftNetwork<RaftTypes> for PeerConnection {
     ) -> Result<InstallSnapshotResponse<u64>, CallError<RaftError<u64, InstallSnapshotError>>> {
         let response = self.exchange(PeerRequest::Snapshot(request)).await;
         if response.is_err() {
-            // After a few tries openraft reads the whole snapshot again.
+            // After a few tries openraft sends the whole snapshot again.
             tokio::time::sleep(SNAPSHOT_PAUSE).await;
         }
         match response? {

@@ -8,26 +8,22 @@
 //! **Tests**  `applied/tests.rs`, and `tests/` through the whole store.
 
 use crate::raft_types::{Entry, LogId, SnapshotMeta, StoredMembership, WriteResponses};
-use crate::state::watch::{Watch, WatchClosed, Watchers};
-use bytes::BytesMut;
-use meta_api::{FrozenView, MetaEvent, MetaRequest, MetaState, Versioned};
+use crate::state::difference::difference;
+use crate::state::watch::{WatchClosed, WatchReceiver, Watchers};
+use meta_api::{MetaEvent, MetaRequest, PagedState, Prefetch, ReadError};
 use openraft::EntryPayload;
-use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{Mutex, Notify, OwnedMutexGuard};
 
 /// The result of applying the log.
 #[derive(Debug, Default)]
 pub(crate) struct Applied {
-    pub(crate) state: MetaState,
+    pub(crate) state: PagedState,
     pub(crate) last: Option<LogId>,
     pub(crate) membership: StoredMembership,
     /// Raft has not applied `last` yet.
     is_ahead: bool,
     watchers: Watchers,
-    /// The view from which a snapshot is being built, with its id.
-    frozen: Option<(u64, FrozenView)>,
-    views: u64,
     /// A voter change may have been proposed but not yet applied here.
     expects_other_voters: bool,
     /// The last entry known at startup; the state is stale until it has been applied.
@@ -78,11 +74,8 @@ impl Applied {
                 let mut all_events = Vec::new();
                 let mut responses = Vec::with_capacity(batch.requests().len());
                 let is_admitted = batch.requests().first().is_some_and(MetaRequest::is_admitted_marker);
-                let apply = if is_admitted { MetaState::apply_admitted } else { MetaState::apply };
+                let apply = if is_admitted { PagedState::apply_admitted } else { PagedState::apply };
                 for request in batch.requests() {
-                    if let Some((_, view)) = &mut self.frozen {
-                        view.preserve(&self.state, request);
-                    }
                     let (response, events) = apply(&mut self.state, request);
                     responses.push(response);
                     all_events.extend(events);
@@ -93,21 +86,15 @@ impl Applied {
         }
     }
 
-    /// The watch events caused by replacing the state with `later`.
-    pub(crate) fn difference(&self, later: &MetaState) -> Vec<MetaEvent> {
-        difference(&self.state, later)
-    }
-
     /// Replaces everything with a snapshot's content and returns the old state. Watchers receive the difference as ordinary
     /// events (I2). A snapshot that is older than what was applied ahead is returned unused.
     pub(crate) fn replace(
         &mut self,
-        state: MetaState,
+        state: PagedState,
         last: Option<LogId>,
         membership: StoredMembership,
         events: &[MetaEvent],
-    ) -> MetaState {
-        self.frozen = None;
+    ) -> PagedState {
         self.is_ahead &= last < self.last;
         if self.is_ahead {
             return state;
@@ -119,7 +106,7 @@ impl Applied {
     }
 
     /// Like `replace`, for a snapshot that Raft does not get.
-    pub(crate) fn replace_ahead(&mut self, state: MetaState, meta: SnapshotMeta, events: &[MetaEvent]) -> MetaState {
+    pub(crate) fn replace_ahead(&mut self, state: PagedState, meta: SnapshotMeta, events: &[MetaEvent]) -> PagedState {
         if meta.last_log_id <= self.last {
             return state;
         }
@@ -128,32 +115,9 @@ impl Applied {
         before
     }
 
-    /// Starts a frozen view of the current state, ending any earlier one. Returns its id.
-    pub(crate) fn freeze(&mut self) -> u64 {
-        self.views += 1;
-        self.frozen = (!self.is_ahead).then(|| (self.views, FrozenView::new(&self.state))); // I3
-        self.views
-    }
-
-    fn view(&self, number: u64) -> Option<&FrozenView> {
-        self.frozen.as_ref().filter(|(own, _)| *own == number).map(|(_, view)| view)
-    }
-
-    /// Bytes of the snapshot of a view; `None` when it has ended.
-    pub(crate) fn frozen_bytes(&self, number: u64) -> Option<u64> {
-        self.view(number).map(FrozenView::snapshot_bytes)
-    }
-
-    /// Reads the next part of a view and returns whether it was the last; `None` if the view has ended.
-    pub(crate) fn read_frozen(&mut self, number: u64, items_max: usize, out: &mut BytesMut) -> Option<bool> {
-        let (_, view) = self.frozen.as_mut().filter(|(own, _)| *own == number)?;
-        Some(view.read_next(&self.state, items_max, out))
-    }
-
-    /// Ends a view and returns it, unless it has already ended.
-    pub(crate) fn thaw(&mut self, number: u64) -> Option<FrozenView> {
-        self.view(number)?;
-        self.frozen.take().map(|(_, view)| view)
+    /// The state to write as a snapshot; `None` while it is ahead of Raft (I3).
+    pub(crate) fn fork_for_snapshot(&mut self) -> Option<PagedState> {
+        (!self.is_ahead).then(|| self.state.fork())
     }
 
     fn set_membership(&mut self, membership: StoredMembership) {
@@ -172,17 +136,13 @@ impl Applied {
         self.last_at_start = self.last_at_start.max(last);
     }
 
-    /// Begins a watch at the present revision.
+    /// Begins a watch, and returns the state from which its events continue.
     ///
     /// # Errors
     /// [`WatchClosed::TooMany`].
-    pub(crate) fn watch(&mut self, prefixes: &[&str]) -> Result<Watch, WatchClosed> {
+    pub(crate) fn watch(&mut self, prefixes: &[&str]) -> Result<(PagedState, WatchReceiver), WatchClosed> {
         let events = self.watchers.add(prefixes)?;
-        let items = prefixes.iter().flat_map(|prefix| self.state.iter_prefix(prefix));
-        // Sort and deduplicate, in case the prefixes overlap.
-        let items: BTreeMap<&str, &Versioned> = items.collect();
-        let items = items.into_iter().map(|(key, item)| (key.to_owned(), item.clone())).collect();
-        Ok(Watch { items, revision: self.state.revision(), events })
+        Ok((self.state.fork(), events))
     }
 
     pub(crate) fn close_watchers(&mut self) {
@@ -205,22 +165,33 @@ impl Applied {
     }
 }
 
-/// The changes from one state to a later one, in revision order: the last put of each key, or its deletion at the later state's
-/// revision, because the actual revision of a deletion is not recorded.
-fn difference(earlier: &MetaState, later: &MetaState) -> Vec<MetaEvent> {
-    let everything = |state| MetaState::iter_prefix(state, "");
-    let puts = everything(later).filter(|(key, item)| earlier.get(key).is_none_or(|old| old.version != item.version));
-    let mut events: Vec<MetaEvent> = puts
-        .map(|(key, item)| MetaEvent { revision: item.version, key: key.to_owned(), value: Some(item.value.clone()) })
-        .collect();
-    events.sort_by_key(|event| event.revision);
-    let deleted = everything(earlier).filter(|(key, _)| later.get(key).is_none());
-    events.extend(deleted.map(|(key, _)| MetaEvent { revision: later.revision(), key: key.to_owned(), value: None }));
-    events
-}
-
 impl SharedApplied {
-    /// Held for each change of the state, so that the difference to a snapshot stays valid until it is delivered.
+    /// The events that the watchers get if `later` replaces the state. Blocks, but holds no lock meanwhile.
+    ///
+    /// # Errors
+    /// [`ReadError`] if either state is unreadable.
+    pub(crate) fn difference(&self, later: &PagedState) -> Result<Vec<MetaEvent>, ReadError> {
+        let mut applied = self.write();
+        let earlier = applied.state.fork();
+        let prefixes = applied.watchers.prefixes();
+        drop(applied);
+        difference(&earlier, later, &prefixes)
+    }
+
+    /// Reads the blocks that requests are about to need on a blocking thread, so that a slow disk stalls neither the caller's
+    /// thread nor those that wait for the lock.
+    pub(crate) async fn prefetch(&self, plan: impl FnOnce(&PagedState) -> Option<Prefetch>) {
+        let prefetch = plan(&self.read().state);
+        if let Some(prefetch) = prefetch
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            // If it has not run, the requests read the blocks themselves.
+            let _ = runtime.spawn_blocking(|| prefetch.run()).await;
+        }
+    }
+
+    /// Held for each change of the state and each new watch, so that the difference to a snapshot stays valid until it is
+    /// delivered.
     pub(crate) async fn lock_updates(&self) -> OwnedMutexGuard<()> {
         let updates = Arc::clone(&self.read().updates);
         updates.lock_owned().await

@@ -4,12 +4,12 @@
 //! - I1  a watcher gets every event of its prefixes in revision order, or is closed with a reason and gets no more.
 //! - I2  a watcher's queue is bounded by [`QUEUE_MAX`] deliveries and [`QUEUE_BYTES_MAX`] bytes.
 //!
-//! A received snapshot reaches a watcher as one delivery of the difference (`applied`): the last put of each changed key, and
+//! A received snapshot reaches a watcher as one delivery of the difference (`difference`): the last put of each changed key, and
 //! deletions at the snapshot's revision.
 //!
 //! **Tests**  `watch/tests.rs`, and `tests/store.rs` through the whole store.
 
-use meta_api::{MetaEvent, Versioned};
+use meta_api::{MetaEvent, PagedState, Versioned};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
@@ -28,6 +28,26 @@ pub struct Watch {
     pub items: Vec<(String, Versioned)>,
     pub revision: u64,
     pub events: WatchReceiver,
+}
+
+/// Items as they were when a watch began, which are read on demand. They keep an old snapshot file on disk until they are dropped.
+#[derive(Debug)]
+pub struct WatchItems {
+    state: PagedState,
+    prefixes: Vec<String>,
+}
+
+impl WatchItems {
+    pub(crate) fn new(state: PagedState, prefixes: &[&str]) -> Self {
+        Self { state, prefixes: without_overlaps(prefixes.iter().copied()) }
+    }
+
+    /// The items in key order. Blocks. An error makes the items before it invalid too.
+    pub fn read(&self) -> impl Iterator<Item = Result<(String, Versioned), WatchClosed>> {
+        let items = self.prefixes.iter().flat_map(|prefix| self.state.scan(prefix));
+        let failure = std::iter::once_with(|| self.state.failure()).flatten();
+        items.map(Ok).chain(failure.map(|_| Err(WatchClosed::Stopped)))
+    }
 }
 
 /// Why a watch ended. To resynchronize, watch again and compare the items.
@@ -122,6 +142,12 @@ impl Watchers {
     pub(crate) fn len(&self) -> usize {
         self.list.len()
     }
+
+    /// All that is watched.
+    pub(crate) fn prefixes(&self) -> Vec<String> {
+        let open = self.list.iter().filter(|watcher| !watcher.queue.is_closed());
+        without_overlaps(open.flat_map(|watcher| &watcher.prefixes).map(String::as_str))
+    }
 }
 
 impl Watcher {
@@ -143,6 +169,14 @@ impl Watcher {
         }
         taken
     }
+}
+
+/// The prefixes in order, without those that are within another.
+fn without_overlaps<'a>(prefixes: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let mut prefixes: Vec<String> = prefixes.map(str::to_owned).collect();
+    prefixes.sort();
+    prefixes.dedup_by(|later, earlier| later.starts_with(earlier.as_str()));
+    prefixes
 }
 
 fn bytes_of(events: &[MetaEvent]) -> usize {

@@ -12,18 +12,20 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A snapshot is due when the log has grown by this much and by half the state's size: a log byte costs more at startup than a
-/// snapshot byte.
+/// No snapshot is due before the log has grown by this much.
 const SNAPSHOT_LOG_BYTES: u64 = 16 << 20;
+/// The log may be so many times longer while a snapshot is sent, because its receiver needs all entries after it.
+const SENDING_FACTOR: u64 = 4;
 /// Retry delay for a snapshot deferred for lack of space.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// Bounds the log, and with it the startup time, in proportion to the state.
+/// Bounds the log, and with it the startup time and the changes that are kept in memory.
 pub(crate) struct Compaction {
     raft: Raft,
     wal: Arc<WalCounters>,
     applied: SharedApplied,
     snapshots: Arc<Snapshots>,
+    log_bytes_max: u64,
     /// The log size when the last snapshot was triggered.
     triggered_at: AtomicU64,
     /// When the last snapshot was deferred.
@@ -31,8 +33,22 @@ pub(crate) struct Compaction {
 }
 
 impl Compaction {
-    pub(crate) fn new(raft: Raft, wal: Arc<WalCounters>, applied: SharedApplied, snapshots: Arc<Snapshots>) -> Self {
-        Self { raft, wal, applied, snapshots, triggered_at: AtomicU64::new(0), deferred_at: Mutex::default() }
+    pub(crate) fn new(
+        raft: Raft,
+        wal: Arc<WalCounters>,
+        applied: SharedApplied,
+        snapshots: Arc<Snapshots>,
+        log_bytes_max: u64,
+    ) -> Self {
+        Self {
+            raft,
+            wal,
+            applied,
+            snapshots,
+            log_bytes_max,
+            triggered_at: AtomicU64::new(0),
+            deferred_at: Mutex::default(),
+        }
     }
 
     pub(crate) async fn snapshot_if_due(&self) {
@@ -43,14 +59,22 @@ impl Compaction {
             triggered_at = 0;
             self.triggered_at.store(0, Ordering::Relaxed);
         }
-        let due = SNAPSHOT_LOG_BYTES.max(self.applied.read().state.bytes() / 2);
-        if used - triggered_at < due && !self.is_retry_due() {
+        if used - triggered_at < self.due_bytes() && !self.is_retry_due() {
             return;
         }
         self.triggered_at.store(used, Ordering::Relaxed);
         // An error means that Raft has stopped; the next write reports it.
         let _ = self.raft.trigger().snapshot().await;
     }
+
+    /// The growth of the log at which a snapshot is due. If memory allows, that is half the state's size: each snapshot writes the
+    /// whole state, but a log byte costs more at startup than a snapshot byte.
+    fn due_bytes(&self) -> u64 {
+        let factor = if self.snapshots.is_sending() { SENDING_FACTOR } else { 1 };
+        let half_state = self.applied.read().state.bytes() / 2;
+        half_state.min(self.log_bytes_max.saturating_mul(factor)).max(SNAPSHOT_LOG_BYTES)
+    }
+
     /// Whether there was no space for the last snapshot, and some time has passed.
     fn is_retry_due(&self) -> bool {
         let mut deferred_at = self.deferred_at.lock().unwrap_or_else(PoisonError::into_inner);

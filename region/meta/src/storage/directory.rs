@@ -41,11 +41,11 @@ pub(crate) fn open_directory(
     let identity_path = dir.join(IDENTITY_FILE);
     let log_path = dir.join(LOG_FILE);
     let identity = Identity::read(&identity_path)?;
-    let (snapshots, found) = Snapshots::open(&dir.join(SNAPSHOT_FILE), options)?;
+    let snapshots = Snapshots::open(&dir.join(SNAPSHOT_FILE), options, fatal)?;
     let has_log =
         log_path.try_exists().map_err(|source| IoFailure { what: "look for", path: log_path.clone(), source })?;
     if !has_log {
-        if identity.is_some() || found.is_some() {
+        if identity.is_some() || snapshots.current().is_some() {
             let what = "the file is missing, though this directory had one".to_owned();
             return Err(OpenError::Damaged { path: log_path, offset: 0, what });
         }
@@ -62,7 +62,7 @@ pub(crate) fn open_directory(
         Identity::new(node, log.file.stream()).write(&identity_path)?;
     }
     let log = LogStore::start(log, snapshots.covered(), fatal.clone())?;
-    Ok((log, StateMachine::new(snapshots, found, fatal.clone())))
+    Ok((log, StateMachine::new(snapshots, fatal.clone())))
 }
 
 /// Creates the directory and any missing parents, and fsyncs the new directory entries.

@@ -37,8 +37,13 @@ async fn a_node_whose_raft_ends_says_why_and_ends() {
     let store = MetaStore::open(dir.path(), MetaOptions::single(NodeId(1)), |cause| drop(tripped.send(cause))).await;
     let store = store.unwrap();
     // There are no writes here that would notice the failure.
-    let response = store.handle().handle_peer_request(snapshot(1000, b"no state".to_vec())).await;
-    assert!(response.is_err());
+    let handle = store.handle();
+    let damaged = snapshot(1000, b"no state".to_vec());
+    assert!(handle.handle_peer_request(damaged.clone()).await.is_err());
+    assert!(is_running(&handle), "raft does not get a damaged snapshot");
+    let PeerRequest::Snapshot(InstallSnapshotRequest { vote, meta, .. }) = damaged else { panic!("a snapshot") };
+    let never_received = openraft::Snapshot { meta, snapshot: Box::default() };
+    assert!(handle.parts.raft.install_full_snapshot(vote, never_received).await.is_err());
     let cause = cause.await.unwrap().to_string();
     assert!(cause.contains("raft node of the metadata store stopped") && cause.contains("snapshot"), "{cause}");
     store.close().await;

@@ -23,7 +23,7 @@ pub(crate) struct TestNetwork {
     /// A node that can send requests but receives none.
     unreachable: Mutex<Option<NodeId>>,
     pub(crate) sent_by_unreachable: watch::Sender<u64>,
-    /// A node of a version that cannot decode [`PeerRequest::SupportsAdmitted`].
+    /// A node of a version that cannot decode the requests that ask what it supports.
     pub(crate) older: Mutex<Option<NodeId>>,
     /// Larger requests are not sent.
     pub(crate) request_bytes_max: Mutex<Option<usize>>,
@@ -111,7 +111,8 @@ impl PeerTransport for TestTransport {
         let loses = self.network.loses(&request);
         Box::pin(async move {
             let Some(node) = node else { return Err(PeerError::not_sent(to, "switched off")) };
-            if matches!(request, PeerRequest::SupportsAdmitted) && *self.network.older.lock().unwrap() == Some(to) {
+            let is_probe = matches!(request, PeerRequest::SupportsAdmitted | PeerRequest::SupportsLargeState);
+            if is_probe && *self.network.older.lock().unwrap() == Some(to) {
                 return Err(PeerError::unanswered(to, "an unknown request"));
             }
             let request = request.encode().unwrap();
@@ -141,6 +142,7 @@ pub(crate) struct Cluster {
     stores: BTreeMap<NodeId, MetaStore>,
     /// For the nodes that start from now on.
     pub(crate) admission: Admission,
+    pub(crate) raised_limit: Option<u64>,
 }
 
 impl Cluster {
@@ -148,7 +150,8 @@ impl Cluster {
     pub(crate) async fn bootstrap() -> Self {
         let network = Arc::default();
         let admission = Admission::default();
-        let mut cluster = Self { dir: tempfile::tempdir().unwrap(), network, stores: BTreeMap::new(), admission };
+        let mut cluster =
+            Self { dir: tempfile::tempdir().unwrap(), network, stores: BTreeMap::new(), admission, raised_limit: None };
         cluster.start(1, Start::Bootstrap).await;
         cluster
     }
@@ -171,7 +174,13 @@ impl Cluster {
     pub(crate) async fn start(&mut self, node: u64, start: Start) {
         let id = NodeId(node);
         let transport = TestTransport { from: id, network: Arc::clone(&self.network) };
-        let options = MetaOptions { node: id, start, transport: Some(Arc::new(transport)), admission: self.admission };
+        let options = MetaOptions {
+            start,
+            transport: Some(Arc::new(transport)),
+            admission: self.admission,
+            raised_limit: self.raised_limit,
+            ..MetaOptions::single(id)
+        };
         let store = MetaStore::open(&self.dir(node), options, |cause| panic!("unexpected: {cause}")).await.unwrap();
         self.network.nodes.lock().unwrap().insert(id, store.handle());
         self.stores.insert(id, store);

@@ -14,7 +14,7 @@ use auth::InternalKey;
 use base::{NodeId, RegionId};
 use bookie::{Bookie, BookieOptions, DiskSet, LedgerListing};
 use broker::Broker;
-use meta::{MetaOptions, MetaStore, Watch};
+use meta::{MetaOptions, MetaStore, Watch, WatchItems};
 use node::Input;
 use quic::Identity;
 use std::time::Duration;
@@ -32,7 +32,7 @@ pub(super) struct Storage {
     /// The region's number.
     pub(super) number: RegionId,
     pub(super) ledgers: LedgerListing,
-    /// The snapshot of the records that the brokers follow, and all changes after it.
+    /// The snapshot of the records that the brokers follow, without the topics, and all changes after it.
     pub(super) watch: Watch,
     pub(super) internal_key: Option<InternalKey>,
     pub(super) has_private_metrics: bool,
@@ -113,17 +113,20 @@ pub(super) async fn first_log_file(config: &ServerConfig) {
     let _ = tokio::time::timeout(FIRST_LOG_FILE_WAIT_MAX, exists).await;
 }
 
-/// Opens the metadata store, waits until it can be read, and creates the records of a new region.
+/// Opens the metadata store, waits until it can be read, and creates the records of a new region. Also returns the records of the
+/// topics, which belong to the snapshot of the watch.
 pub(super) async fn open_metadata(
     config: &ServerConfig,
     identity: &Identity,
     startup: Option<&mut ClusterStartup>,
-) -> Result<Storage, BootError> {
+) -> Result<(Storage, WatchItems), BootError> {
     let mut options = match &startup {
         Some(startup) => startup.meta_options(config),
         None => MetaOptions::single(STANDALONE_NODE),
     };
     options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
+    options.raised_limit = Some(config.metadata_limit_bytes());
+    options.log_bytes_max = config.resources().metadata_log_bytes();
     let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
     let opened = MetaStore::open(&config.metadata_dir(), options, fatal).await;
     let meta = opened.map_err(|error| BootError::Storage(error.to_string()))?;
@@ -146,7 +149,9 @@ pub(super) async fn open_metadata(
     let has_private_metrics = records::get::<bool>(&handle, tenancy::keys::PRIVATE_METRICS).await?.is_some();
 
     // Last, so that the snapshot has the records that were created above.
-    let prefixes = Broker::watched_prefixes();
-    let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
-    Ok(Storage { meta, number, ledgers, watch, internal_key, has_private_metrics })
+    let mut prefixes = Broker::watched_prefixes();
+    prefixes.retain(|prefix| *prefix != tenancy::keys::TOPICS);
+    let watch = handle.watch_large(&prefixes, &[tenancy::keys::TOPICS]).await;
+    let (watch, topics) = watch.map_err(|error| BootError::Storage(error.to_string()))?;
+    Ok((Storage { meta, number, ledgers, watch, internal_key, has_private_metrics }, topics))
 }

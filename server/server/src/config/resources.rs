@@ -129,6 +129,11 @@ impl Resources {
         }
     }
 
+    /// Growth of the metadata log at which a snapshot is due. Memory holds the log, and the values that it has changed.
+    pub(crate) fn metadata_log_bytes(&self) -> u64 {
+        (self.memory_limit_bytes / 32).min(meta::MetaOptions::LOG_BYTES_MAX)
+    }
+
     /// All of the publish buffer may be on its way to one other node.
     pub fn peer_limits(&self) -> PeerLimits {
         let standard = PeerLimits::standard();

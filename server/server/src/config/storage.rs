@@ -4,11 +4,15 @@ use super::{ConfigError, ServerConfig};
 use std::path::PathBuf;
 use storage_io::disk::DiskOptions;
 
+/// About twenty million topics.
+const METADATA_LIMIT_BYTES: u64 = 16 << 30;
+
 /// The settings as given; see [`ServerConfig::log_dirs`] and [`ServerConfig::metadata_dir`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StorageConfig {
     pub log_dirs: Vec<PathBuf>,
     pub metadata_dir: Option<PathBuf>,
+    pub metadata_limit_bytes: Option<u64>,
     pub lost_disks: Vec<String>,
     pub unclean_recovery: bool,
     pub fsync_interval_ms: u64,
@@ -23,6 +27,7 @@ impl Default for StorageConfig {
         Self {
             log_dirs: Vec::new(),
             metadata_dir: None,
+            metadata_limit_bytes: None,
             lost_disks: Vec::new(),
             unclean_recovery: false,
             spare_files: 0,
@@ -48,6 +53,11 @@ impl ServerConfig {
 
     pub fn metadata_dir(&self) -> PathBuf {
         self.storage.metadata_dir.clone().unwrap_or_else(|| self.data.join("meta"))
+    }
+
+    /// Size of the metadata store from which new data is refused.
+    pub(crate) fn metadata_limit_bytes(&self) -> u64 {
+        self.storage.metadata_limit_bytes.unwrap_or(METADATA_LIMIT_BYTES)
     }
 
     /// Compares names only; links and mounts are detected when the directories are opened.

@@ -2,15 +2,14 @@
 
 use super::ServerMetrics;
 use meta::MetaHandle;
-use meta_api::GROWTH_BYTES_MAX;
 use std::time::Duration;
 
 const REFRESH_EVERY: Duration = Duration::from_secs(1);
 
 /// Keeps the gauges up to date.
-pub(crate) async fn watch(meta: MetaHandle, registry: ServerMetrics) {
+pub(crate) async fn watch(meta: MetaHandle, limit_bytes: u64, registry: ServerMetrics) {
     let help = "Size of the metadata store from which new topics, schemas and ledgers are refused.";
-    registry.gauge("meridian_metadata_limit_bytes", help, &[], GROWTH_BYTES_MAX as f64);
+    registry.gauge("meridian_metadata_limit_bytes", help, &[], limit_bytes as f64);
     loop {
         let metrics = meta.metrics();
         let help = "Bytes of all keys and values in the region's metadata store.";

@@ -1,8 +1,14 @@
 //! Golden bytes, round trips and refusals of requests and snapshots.
 
 use super::*;
-use crate::{MetaResponse, MetaState, SnapshotError};
+use crate::{IndexedSnapshot, MetaResponse, MetaState, PagedState, SnapshotError};
 use proptest::prelude::*;
+use std::sync::Arc;
+
+fn from_snapshot(bytes: &[u8]) -> Result<MetaState, SnapshotError> {
+    let paged = PagedState::from(Arc::new(IndexedSnapshot::from_bytes(Bytes::copy_from_slice(bytes))?));
+    Ok(MetaState { items: paged.scan("").collect(), revision: paged.revision, len: paged.len, bytes: paged.bytes })
+}
 
 fn encoded(request: &MetaRequest) -> Bytes {
     let mut out = BytesMut::new();
@@ -53,7 +59,7 @@ fn a_snapshot_has_these_golden_bytes() {
         hex(&state.to_snapshot()),
         "4d444e4d4554410101000000000000000100000000000000010000006e0100000000000000010000003312f4c93a"
     );
-    assert_eq!(MetaState::from_snapshot(&state.to_snapshot()), Ok(state));
+    assert_eq!(from_snapshot(&state.to_snapshot()), Ok(state));
 }
 
 #[test]
@@ -101,10 +107,10 @@ fn every_flipped_bit_of_a_snapshot_is_refused() {
     for index in 0..bytes.len() * 8 {
         let mut damaged = bytes.to_vec();
         damaged[index / 8] ^= 1 << (index % 8);
-        assert!(MetaState::from_snapshot(&damaged).is_err(), "bit {index}");
+        assert!(from_snapshot(&damaged).is_err(), "bit {index}");
     }
     for len in 0..bytes.len() {
-        assert!(MetaState::from_snapshot(&bytes[..len]).is_err(), "cut to {len}");
+        assert!(from_snapshot(&bytes[..len]).is_err(), "cut to {len}");
     }
 }
 
@@ -121,7 +127,7 @@ fn a_snapshot_with_keys_out_of_order_is_refused_despite_a_good_checksum() {
     }
     let crc = crc32c::crc32c(&out);
     out.put_u32_le(crc);
-    assert_eq!(MetaState::from_snapshot(&out), Err(SnapshotError::Order { key: "a".into() }));
+    assert_eq!(from_snapshot(&out), Err(SnapshotError::Order { key: "a".into() }));
 }
 
 fn txn_puts(items: &[(&str, &str)]) -> MetaRequest {
@@ -139,7 +145,7 @@ proptest! {
             prop_assert_eq!(encoded(&request).len(), request.encoded_len());
             prop_assert_eq!(MetaRequest::decode(&encoded(&request)), Ok(request));
         }
-        let _ = MetaState::from_snapshot(&bytes);
+        let _ = from_snapshot(&bytes);
     }
 
     #[test]
@@ -149,7 +155,7 @@ proptest! {
             let (response, _) = state.apply(&txn_puts(&[(key, value)]));
             prop_assert!(matches!(response, MetaResponse::Committed { .. }), "committed");
         }
-        let restored = MetaState::from_snapshot(&state.to_snapshot());
+        let restored = from_snapshot(&state.to_snapshot());
         prop_assert_eq!(restored.as_ref(), Ok(&state));
     }
 }

@@ -2,8 +2,9 @@
 
 use super::*;
 use proptest::prelude::*;
+use std::collections::BTreeMap;
 
-fn put(key: &str, value: &str) -> Write {
+pub(crate) fn put(key: &str, value: &str) -> Write {
     Write::Put { key: key.to_owned(), value: Bytes::copy_from_slice(value.as_bytes()) }
 }
 
@@ -11,7 +12,7 @@ fn delete(key: &str) -> Write {
     Write::Delete { key: key.to_owned() }
 }
 
-fn txn(compare: Vec<Compare>, writes: Vec<Write>) -> MetaRequest {
+pub(crate) fn txn(compare: Vec<Compare>, writes: Vec<Write>) -> MetaRequest {
     MetaRequest::Txn { compare, writes }
 }
 
@@ -208,7 +209,7 @@ fn any_write() -> impl Strategy<Value = Write> {
     ]
 }
 
-fn any_request() -> impl Strategy<Value = MetaRequest> {
+pub(crate) fn any_request() -> impl Strategy<Value = MetaRequest> {
     prop_oneof![
         4 => (prop::collection::vec(any_compare(), 0..2), prop::collection::vec(any_write(), 0..4))
             .prop_map(|(compare, writes)| txn(compare, writes)),

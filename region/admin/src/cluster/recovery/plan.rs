@@ -13,7 +13,7 @@ use base::{LedgerId, NodeId};
 use context::ledger_counter;
 use ledger::{LedgerMetadata, UnderReplication, VACANT};
 use membership::{NodeRecord, RecoveryRecord};
-use meta_api::{MetaRequest, MetaState, WRITES_MAX, Write};
+use meta_api::{Items, MetaRequest, MetaState, WRITES_MAX, Write};
 use offload::OwnerStamp;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::{self, Key};
@@ -34,7 +34,7 @@ pub struct RecoveryPlan {
 
 impl RecoveryPlan {
     /// The survivors are the registered storage nodes among `responding`. Brokers are removed, and join again by themselves.
-    pub fn new(metadata: &MetaState, responding: &BTreeSet<NodeId>, wall_ms: u64) -> Self {
+    pub fn new(metadata: &MetaState<impl Items>, responding: &BTreeSet<NodeId>, wall_ms: u64) -> Self {
         let nodes = registered_nodes(metadata);
         let is_storage_node = |node: &NodeId| nodes.get(node).is_some_and(|record| record.role.stores());
         let survivors = &responding.iter().copied().filter(is_storage_node).collect::<BTreeSet<NodeId>>();
@@ -55,16 +55,16 @@ impl RecoveryPlan {
     }
 }
 
-fn registered_nodes(metadata: &MetaState) -> BTreeMap<NodeId, NodeRecord> {
-    let nodes = metadata.iter_prefix(keys::NODES).filter_map(|(key, stored)| match Key::parse(key)? {
+fn registered_nodes(metadata: &MetaState<impl Items>) -> BTreeMap<NodeId, NodeRecord> {
+    let nodes = metadata.scan(keys::NODES).filter_map(|(key, stored)| match Key::parse(&key)? {
         Key::Node(node) => Some((node, NodeRecord::decode(&stored.value)?)),
         _ => None,
     });
     nodes.collect()
 }
 
-fn ledgers(metadata: &MetaState) -> impl Iterator<Item = (LedgerId, LedgerMetadata)> {
-    metadata.iter_prefix(keys::LEDGERS).filter_map(|(key, stored)| match Key::parse(key)? {
+fn ledgers(metadata: &MetaState<impl Items>) -> impl Iterator<Item = (LedgerId, LedgerMetadata)> {
+    metadata.scan(keys::LEDGERS).filter_map(|(key, stored)| match Key::parse(&key)? {
         Key::Ledger(ledger) => Some((ledger, serde_json::from_slice(&stored.value).ok()?)),
         _ => None,
     })
@@ -92,8 +92,8 @@ fn assess(
 }
 
 /// I1
-fn skip_ids(metadata: &MetaState, survivors: &BTreeSet<NodeId>, wall_ms: u64) -> Vec<Write> {
-    let counter = |key| ledger_counter::value_of(metadata.get(key)).unwrap_or(0);
+fn skip_ids(metadata: &MetaState<impl Items>, survivors: &BTreeSet<NodeId>, wall_ms: u64) -> Vec<Write> {
+    let counter = |key| ledger_counter::value_of(metadata.find(key).as_ref()).unwrap_or(0);
     let next_ledger = ledger_counter::floor_above(counter(keys::LEDGER_COUNTER), wall_ms) + SKIPPED_LEDGER_IDS;
     let last_former_node = NodeId(counter(keys::NODE_COUNTER) + SKIPPED_NODE_IDS);
     vec![
@@ -105,8 +105,8 @@ fn skip_ids(metadata: &MetaState, survivors: &BTreeSet<NodeId>, wall_ms: u64) ->
 
 /// The lost nodes may have raised the stamp in the object store. The region would take them for a second copy of itself, and stop
 /// deleting objects. If they still run, they raise it again, and that is detected.
-fn raise_owner_stamp(metadata: &MetaState, wall_ms: u64) -> Option<Write> {
-    let stamp: OwnerStamp = serde_json::from_slice(&metadata.get(offload::keys::OWNER)?.value).ok()?;
+fn raise_owner_stamp(metadata: &MetaState<impl Items>, wall_ms: u64) -> Option<Write> {
+    let stamp: OwnerStamp = serde_json::from_slice(&metadata.find(offload::keys::OWNER)?.value).ok()?;
     Some(put(offload::keys::OWNER.to_owned(), &OwnerStamp { value: stamp.value.raised(wall_ms), ..stamp }))
 }
 

@@ -3,7 +3,7 @@
 use base::{LedgerId, NodeId};
 use managed::{ManagedRecord, read_page};
 use membership::NodeRecord;
-use meta_api::MetaState;
+use meta_api::{Items, MetaState};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,7 +67,7 @@ pub struct TopicLoss {
 
 impl RecoveryReport {
     pub(super) fn new(
-        metadata: &MetaState,
+        metadata: &MetaState<impl Items>,
         nodes: &BTreeMap<NodeId, NodeRecord>,
         survivors: &BTreeSet<NodeId>,
         losses: &BTreeMap<LedgerId, LedgerLoss>,
@@ -77,16 +77,16 @@ impl RecoveryReport {
             storage_nodes.map(|(id, record)| ReportedNode { id: *id, peer_address: record.peer_address.clone() });
         let (survivors, lost_nodes) = reported.partition(|node| survivors.contains(&node.id));
 
-        let logs = metadata.iter_prefix(keys::MANAGED_LEDGERS);
+        let logs = metadata.scan(keys::MANAGED_LEDGERS);
         let mut topics: Vec<TopicLoss> =
-            logs.filter_map(|(key, stored)| topic_loss(metadata, key, &stored.value, losses)).collect();
+            logs.filter_map(|(key, stored)| topic_loss(metadata, &key, &stored.value, losses)).collect();
         let affected_topics = topics.len();
         topics.sort_by_key(|topic| Reverse((topic.lost_entries, topic.loses_state, topic.may_lose_latest)));
         topics.truncate(TOPICS_MAX);
 
-        let primaries = metadata.iter_prefix(keys::PRIMARIES);
+        let primaries = metadata.scan(keys::PRIMARIES);
         let primaries = primaries.filter_map(|(_, stored)| serde_json::from_slice::<PrimaryRecord>(&stored.value).ok());
-        let has_keys = |prefix| metadata.iter_prefix(prefix).next().is_some();
+        let has_keys = |prefix| metadata.scan(prefix).next().is_some();
         Self {
             recovered: false,
             survivors,
@@ -106,7 +106,7 @@ impl RecoveryReport {
 
 /// `None` if the log under this key loses nothing.
 fn topic_loss(
-    metadata: &MetaState,
+    metadata: &MetaState<impl Items>,
     key: &str,
     stored: &[u8],
     losses: &BTreeMap<LedgerId, LedgerLoss>,
@@ -114,8 +114,8 @@ fn topic_loss(
     let Some(Key::ManagedLedger(topic)) = Key::parse(key) else { return None };
     let record = ManagedRecord::read(stored)?;
     let prefix = managed::pages_prefix(key);
-    let pages = metadata.iter_prefix(&prefix).filter_map(|(key, page)| read_page(key, &page.value));
-    let chain = pages.flat_map(|(_, ledgers)| ledgers).chain(record.ledgers.iter().map(|ledger| ledger.id));
+    let pages = metadata.scan(&prefix).filter_map(|(key, page)| Some(read_page(&key, &page.value)?.1));
+    let chain = pages.flatten().chain(record.ledgers.iter().map(|ledger| ledger.id));
 
     let mut loss = TopicLoss { topic: topic.to_string(), ..TopicLoss::default() };
     let offloaded_up_to = record.offloaded().stored;

@@ -2,16 +2,16 @@
 
 use super::*;
 use bytes::Bytes;
-use meta_api::{MetaRequest, Write};
+use meta_api::{MetaRequest, Versioned, Write};
 use openraft::{CommittedLeaderId, Membership};
 use proptest::prelude::{any, proptest};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 fn log_id(node: u64, index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(1, node), index)
 }
 
-fn write(state: &mut MetaState, key: u8, value: Option<u8>) {
+fn write(state: &mut PagedState, key: u8, value: Option<u8>) {
     let key = format!("/{key}");
     let write = match value {
         Some(value) => Write::Put { key, value: Bytes::from(vec![value]) },
@@ -30,14 +30,13 @@ proptest! {
         before in proptest::collection::vec((0..8u8, any::<Option<u8>>()), 0..20),
         after in proptest::collection::vec((0..8u8, any::<Option<u8>>()), 0..20),
     ) {
-        let mut earlier = MetaState::new();
+        let mut earlier = PagedState::default();
         before.into_iter().for_each(|(key, value)| write(&mut earlier, key, value));
-        let mut later = earlier.clone();
+        let mut later = earlier.fork();
         after.into_iter().for_each(|(key, value)| write(&mut later, key, value));
-        let mut followed: BTreeMap<String, Versioned> =
-            earlier.iter_prefix("").map(|(key, item)| (key.to_owned(), item.clone())).collect();
+        let mut followed: BTreeMap<String, Versioned> = earlier.scan("").collect();
         let mut last = earlier.revision();
-        for MetaEvent { revision, key, value } in difference(&earlier, &later) {
+        for MetaEvent { revision, key, value } in difference(&earlier, &later, &["/".to_owned()]).unwrap() {
             assert!(revision >= last && revision > earlier.revision() && revision <= later.revision());
             last = revision;
             match value {
@@ -45,8 +44,7 @@ proptest! {
                 None => assert!(followed.remove(&key).is_some()),
             }
         }
-        let expected: BTreeMap<String, Versioned> =
-            later.iter_prefix("").map(|(key, item)| (key.to_owned(), item.clone())).collect();
+        let expected: BTreeMap<String, Versioned> = later.scan("").collect();
         assert_eq!(followed, expected);
     }
 }
@@ -77,7 +75,7 @@ fn i1_i3_raft_catches_up_with_entries_applied_ahead() {
     for snapshot_entries in 0..=4 {
         let mut applied = Applied::default();
         let mut leader = Applied::default();
-        let watch = applied.watch(&["/"]).unwrap();
+        let (_, watch) = applied.watch(&["/"]).unwrap();
         for index in [0, 1, 1, 4, 2] {
             applied.apply_ahead(&increment(index));
         }
@@ -85,13 +83,12 @@ fn i1_i3_raft_catches_up_with_entries_applied_ahead() {
         for index in 0..snapshot_entries {
             leader.apply(&increment(index));
         }
-        let events = applied.difference(&leader.state);
+        let events = difference(&applied.state, &leader.state, &applied.watchers.prefixes()).unwrap();
         applied.replace(leader.state, leader.last, leader.membership, &events);
         for index in snapshot_entries..5 {
-            let view = applied.freeze();
-            assert_eq!(applied.frozen_bytes(view).is_some(), index >= 3, "I3");
+            assert_eq!(applied.fork_for_snapshot().is_some(), index >= 3, "I3");
             applied.apply(&increment(index));
         }
-        assert_eq!((applied.state.revision(), watch.events.queued()), (5, 5));
+        assert_eq!((applied.state.revision(), watch.queued()), (5, 5));
     }
 }

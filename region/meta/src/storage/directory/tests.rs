@@ -70,9 +70,9 @@ async fn a_damaged_snapshot_is_refused_at_every_byte() {
         let mut damaged = bytes.clone();
         damaged[index] ^= 0x10;
         std::fs::write(&file, &damaged).unwrap();
-        assert!(Snapshots::open(&file, OPTIONS).is_err(), "byte {index}");
+        assert!(Snapshots::open(&file, OPTIONS, &FatalSwitch::new(drop)).is_err(), "byte {index}");
         std::fs::write(&file, &bytes[..index]).unwrap();
-        assert!(Snapshots::open(&file, OPTIONS).is_err(), "cut to {index}");
+        assert!(Snapshots::open(&file, OPTIONS, &FatalSwitch::new(drop)).is_err(), "cut to {index}");
     }
     assert!(open_error(&path).contains(file.to_str().unwrap()));
 }

@@ -8,6 +8,7 @@ use super::*;
 use crate::raft_types::WriteBatch;
 use crate::storage::directory::{LOG_FILE, SNAPSHOT_FILE, open_directory};
 use crate::storage::log_recovery::Peers;
+use crate::storage::snapshots::tests::transfer;
 use crate::storage::state_machine::StateMachine;
 use openraft::storage::{RaftLogStorageExt as _, RaftStateMachine as _};
 use openraft::{CommittedLeaderId, RaftSnapshotBuilder as _};
@@ -171,5 +172,5 @@ async fn a_snapshot_that_is_written_in_several_parts_reads_back() {
     let (_log, mut machine) = open(dir.path(), SMALL);
     machine.apply((0..30).map(|index| entry(1, index, 100_000))).await.unwrap();
     machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
-    assert!(machine.reopened().applied().read().state == machine.applied().read().state);
+    assert!(machine.reopened().applied().read().state.to_snapshot() == machine.applied().read().state.to_snapshot());
 }

@@ -1,6 +1,6 @@
 //! `[storage]`: the node's disks.
 
-use super::value::{flag, list, number, plain_path};
+use super::value::{flag, list, number, plain_path, size};
 use super::{Setting, settings};
 
 #[rustfmt::skip]
@@ -10,6 +10,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "log_dirs" "" (list config.storage.log_dirs)
     /// Directory of the metadata log. [default: `DATA/meta`]
     "storage" "metadata_dir" "" (plain_path config.storage.metadata_dir)
+    /// Size of the [metadata store](docs/reference/limits.md#metadata-store) from which new topics, schemas and ledgers are
+    /// refused; at least 960 MiB. The value of the metadata's leader applies. [default: 16 GiB]
+    "storage" "metadata_limit_bytes" "" (metadata_limit config.storage.metadata_limit_bytes)
     /// IDs of disks that are gone for good. The node starts without them, and their ledgers are repaired from other nodes.
     "storage" "lost_disks" "" (list config.storage.lost_disks)
     /// Lets open ledgers be closed without the entries that this node has lost. Can drop acknowledged messages.
@@ -25,6 +28,11 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.
     "storage" "bulk_read_percent" "" (percent config.storage.bulk_read_percent)
 };
+
+fn metadata_limit(value: &str) -> Result<Option<u64>, String> {
+    let bytes = size(value)?.filter(|bytes| *bytes >= meta_api::GROWTH_BYTES_MAX);
+    bytes.map(Some).ok_or_else(|| format!("'{value}' is too small for the metadata store: use at least 960M"))
+}
 
 fn fsync_interval(value: &str) -> Result<u64, String> {
     let millis = value.parse().ok().filter(|millis| (1..=1000).contains(millis));

@@ -279,8 +279,8 @@ impl Deltas<'_> {
     /// I1
     async fn follow(&mut self, objects: &Objects<impl Access>) -> Result<Series, StoreError> {
         let fit = self.check_series(objects).await?;
-        let prefixes: Vec<_> = records::PREFIXES.into_iter().chain([SERIES_KEY]).collect();
-        let watch = objects.meta.watch(&prefixes).await.map_err(|_| no_metadata())?;
+        let watch = objects.meta.watch_large(&[SERIES_KEY], &records::PREFIXES).await;
+        let (watch, items) = watch.map_err(|_| no_metadata())?;
         let stored = watch.items.iter().find(|(key, _)| key == SERIES_KEY).ok_or_else(no_metadata)?;
         let series: Series = serde_json::from_slice(&stored.1.value).map_err(|_| no_metadata())?;
         if self.status.borrow().series != Some(series.id) {
@@ -289,7 +289,8 @@ impl Deltas<'_> {
         }
         self.pending.base = if fit == Fit::LacksCheckpoint { 0 } else { series.revision };
         self.pending.revision = watch.revision;
-        for (key, stored) in watch.items {
+        for item in items.read() {
+            let (key, stored) = item.map_err(|_| no_metadata())?;
             if stored.version > self.pending.base && key != SERIES_KEY {
                 self.apply_record(key, stored.version, Some(stored.value));
             }

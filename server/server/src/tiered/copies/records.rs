@@ -157,7 +157,7 @@ mod tests {
     }
 
     fn three_nodes() -> MetaState {
-        let mut meta = MetaState::default();
+        let mut meta = MetaState::new();
         for node in 1..=3 {
             assert!(matches!(start(&mut meta, NodeId(node), directory(1)), Decision::Original));
         }

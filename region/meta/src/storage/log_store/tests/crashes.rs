@@ -72,13 +72,13 @@ async fn restart_from(images: CrashImage, old_last: Option<LogId>, snapshot: &Sn
         assert_eq!(last, old_last, "{step}: nothing that was confirmed is gone");
     }
     // The leader sends the snapshot again, and then what follows.
-    let bytes = Box::new(std::io::Cursor::new(snapshot.snapshot.get_ref().clone()));
     let covered = snapshot.meta.last_log_id.unwrap();
     if applied < Some(covered) {
         if last.is_some_and(|last| last.index >= covered.index) {
             log.truncate(log_id(1, applied.map_or(0, |applied| applied.index + 1))).await.unwrap();
         }
         log.purge(covered).await.unwrap();
+        let bytes = transfer(&machine.snapshots(), &snapshot.meta, &snapshot.snapshot);
         machine.install_snapshot(&snapshot.meta, bytes).await.unwrap();
     }
     let next = log.get_log_state().await.unwrap().last_log_id.unwrap().index + 1;
@@ -116,7 +116,7 @@ async fn a_follower_that_dies_while_it_installs_a_snapshot_starts_again() {
         log.purge(last).await.unwrap();
         log.save_vote(&Vote::new_committed(2, 3)).await.unwrap();
         crash("purging", dir.path(), &mut images);
-        let bytes = Box::new(std::io::Cursor::new(snapshot.snapshot.get_ref().clone()));
+        let bytes = transfer(&machine.snapshots(), &snapshot.meta, &snapshot.snapshot);
         machine.install_snapshot(&snapshot.meta, bytes).await.unwrap();
         crash("installed", dir.path(), &mut images);
         log.save_vote(&Vote::new_committed(3, 3)).await.unwrap();

@@ -1,18 +1,18 @@
 //! openraft's storage suite: once on the plain store, once on a store that is closed and read back around each call.
 
 use super::*;
+use crate::snapshot_data::SnapshotData;
 use openraft::storage::{RaftStateMachine, Snapshot};
 use openraft::testing::{StoreBuilder, Suite};
 use openraft::{EmptyNode, SnapshotMeta, StoredMembership};
-use std::io::Cursor;
 
 struct PlainStores;
 
-impl StoreBuilder<RaftTypes, LogStore, StateMachine, TempDir> for PlainStores {
-    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError> {
+impl StoreBuilder<RaftTypes, LogStore, TestMachine, TempDir> for PlainStores {
+    async fn build(&self) -> Result<(TempDir, LogStore, TestMachine), StorageError> {
         let dir = tempfile::tempdir().unwrap();
         let (log, machine) = open(dir.path(), SMALL);
-        Ok((dir, log, machine))
+        Ok((dir, log, TestMachine { machine, reopens: false }))
     }
 }
 
@@ -23,12 +23,12 @@ fn the_store_passes_openrafts_suite() {
 
 struct ReopeningStores;
 
-impl StoreBuilder<RaftTypes, ReopeningLog, ReopeningMachine, TempDir> for ReopeningStores {
-    async fn build(&self) -> Result<(TempDir, ReopeningLog, ReopeningMachine), StorageError> {
+impl StoreBuilder<RaftTypes, ReopeningLog, TestMachine, TempDir> for ReopeningStores {
+    async fn build(&self) -> Result<(TempDir, ReopeningLog, TestMachine), StorageError> {
         let dir = tempfile::tempdir().unwrap();
         let (log, machine) = open(dir.path(), SMALL);
         let log = ReopeningLog { path: log_path(&dir), store: Some(log) };
-        Ok((dir, log, ReopeningMachine { machine }))
+        Ok((dir, log, TestMachine { machine, reopens: true }))
     }
 }
 
@@ -111,17 +111,20 @@ impl RaftLogStorage<RaftTypes> for ReopeningLog {
     }
 }
 
-/// Reopens the state machine from disk before each call, if the snapshot covers everything applied. Later entries live only in
-/// memory by design: the log restores them.
-struct ReopeningMachine {
+/// Receives a snapshot before it installs it, as a node does.
+///
+/// With `reopens`, it opens the state machine from disk before each call, if the snapshot covers everything applied. Later entries
+/// live only in memory by design: the log restores them.
+struct TestMachine {
     machine: StateMachine,
+    reopens: bool,
 }
 
-impl ReopeningMachine {
+impl TestMachine {
     async fn reopen(&mut self) -> &mut StateMachine {
         let applied = self.machine.applied_state().await.unwrap();
         let covered = self.machine.snapshot_meta().and_then(|meta| meta.last_log_id);
-        if covered == applied.0 {
+        if self.reopens && covered == applied.0 {
             self.machine = self.machine.reopened();
             assert_eq!(self.machine.applied_state().await.unwrap(), applied, "the snapshot says what memory said");
         }
@@ -129,7 +132,7 @@ impl ReopeningMachine {
     }
 }
 
-impl RaftStateMachine<RaftTypes> for ReopeningMachine {
+impl RaftStateMachine<RaftTypes> for TestMachine {
     type SnapshotBuilder = <StateMachine as RaftStateMachine<RaftTypes>>::SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership<u64, EmptyNode>), StorageError> {
@@ -149,16 +152,18 @@ impl RaftStateMachine<RaftTypes> for ReopeningMachine {
         self.reopen().await.get_snapshot_builder().await
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError> {
+    async fn begin_receiving_snapshot(&mut self) -> Result<Box<SnapshotData>, StorageError> {
         self.reopen().await.begin_receiving_snapshot().await
     }
 
     async fn install_snapshot(
         &mut self,
         meta: &SnapshotMeta<u64, EmptyNode>,
-        snapshot: Box<Cursor<Vec<u8>>>,
+        snapshot: Box<SnapshotData>,
     ) -> Result<(), StorageError> {
-        self.reopen().await.install_snapshot(meta, snapshot).await
+        let machine = self.reopen().await;
+        let received = transfer(&machine.snapshots(), meta, &snapshot);
+        machine.install_snapshot(meta, received).await
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<RaftTypes>>, StorageError> {
@@ -176,10 +181,10 @@ async fn a_restart_applies_what_was_committed_behind_the_snapshot() {
     machine.apply((3..5).map(|index| entry(1, index, 10))).await.unwrap();
     openraft::RaftSnapshotBuilder::build_snapshot(&mut builder).await.unwrap();
     log.save_committed(Some(log_id(1, 4))).await.unwrap();
-    let before = machine.applied().read().state.clone();
+    let before = machine.applied().read().state.to_snapshot();
     drop((log, machine, builder));
     let (mut log, mut machine) = open(dir.path(), SMALL);
     assert_eq!(machine.applied_state().await.unwrap().0, Some(log_id(1, 2)));
     openraft::StorageHelper::new(&mut log, &mut machine).get_initial_state().await.unwrap();
-    assert_eq!(machine.applied().read().state, before);
+    assert_eq!(machine.applied().read().state.to_snapshot(), before);
 }
