@@ -428,7 +428,12 @@ pub(crate) fn disk_space(disk: DiskId, free_bytes: u64) -> Input {
 }
 
 fn bookie_options(options: &Options) -> BookieOptions {
-    BookieOptions { scrub_pass: None, deletes_unlisted: options.nodes == 1, ..BookieOptions::standard() }
+    BookieOptions {
+        scrub_pass: None,
+        deletes_unlisted: options.nodes == 1,
+        unpacked_ledgers_max: 2,
+        ..BookieOptions::standard()
+    }
 }
 
 fn configure(node: &mut Node, options: &Options) {

@@ -3,7 +3,8 @@
 //! The owner of a log sends a delete request a few times and then forgets the ledger. So a node compares its disks with the
 //! metadata soon after it starts, soon after a peer connects or any node is declared dead or alive, and at an interval.
 //!
-//! **States**  Idle → Counter → Listing (page by page) → Confirming (batch by batch) → Idle. A failure starts over.
+//! **States**  Idle → for each slice of the node's ledgers: Counter → Listing (page by page) → Confirming (batch by batch);
+//! then Idle. A failure starts over.
 //!
 //! **Invariants**
 //! - I1  the candidates are taken from the disks before the metadata is read. A ledger is in the metadata before its first record
@@ -29,6 +30,8 @@ const DELAY: Duration = Duration::from_secs(3);
 /// The pause between two requests of a search.
 const PAUSE: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Ledgers of this node that are candidates at a time, so that neither a step nor the memory grows with their number.
+const SLICE: usize = 10_000;
 /// Ledgers per page of the listing.
 const PAGE: u32 = 1000;
 /// Ledgers that are confirmed and deleted at once.
@@ -37,7 +40,11 @@ const BATCH: usize = 256;
 #[derive(Debug)]
 enum Stage {
     Counter,
-    Listing { after: Option<String> },
+    /// The keys of the candidates are above `after`, and at most `last`.
+    Listing {
+        after: String,
+        last: String,
+    },
     Confirming,
 }
 
@@ -45,10 +52,28 @@ enum Stage {
 struct Search {
     /// The ledgers that no page has listed so far.
     candidates: BTreeSet<LedgerId>,
+    /// Where the next slice starts; `None` in the last one.
+    next_slice: Option<LedgerId>,
     stage: Stage,
     awaited: Option<RequestId>,
     /// When to send the next request, or to give up the awaited one.
     due: Mono,
+}
+
+impl Search {
+    fn of_slice(now: Mono, candidates: BTreeSet<LedgerId>) -> Self {
+        let last = candidates.last().filter(|_| candidates.len() == SLICE);
+        let next_slice = last.and_then(|last| last.0.checked_add(1)).map(LedgerId);
+        Self { candidates, next_slice, stage: Stage::Counter, awaited: None, due: now }
+    }
+
+    /// The listing that covers the candidates. Keys sort as text, not by number.
+    fn listing(&self) -> Stage {
+        let keys: Vec<String> = self.candidates.iter().map(|ledger| ledger.key()).collect();
+        let mut after = keys.iter().min().cloned().unwrap_or_default();
+        after.pop();
+        Stage::Listing { after, last: keys.into_iter().max().unwrap_or_default() }
+    }
 }
 
 /// The search for orphaned ledgers.
@@ -77,26 +102,29 @@ impl Orphans {
         self.search.as_ref().map(|search| search.due).or(self.next_at)
     }
 
-    /// Returns the next request, if one is due. `on_disks` lists the ledgers of this node.
+    /// Returns the next request, if one is due. `on_disks` lists up to so many ledgers of this node, from an id on.
     pub(crate) fn on_deadline(
         &mut self,
         now: Mono,
-        on_disks: impl FnOnce() -> BTreeSet<LedgerId>,
+        on_disks: impl Fn(LedgerId, usize) -> BTreeSet<LedgerId>,
     ) -> Option<(RequestId, MetaRequest)> {
         self.next_deadline().filter(|at| *at <= now)?;
         let mut search = self.search.take().unwrap_or_else(|| {
             self.next_at = Some(now + self.interval);
-            Search { candidates: on_disks(), stage: Stage::Counter, awaited: None, due: now } // I1
+            Search::of_slice(now, on_disks(LedgerId(0), SLICE)) // I1
         });
         if search.awaited.is_some() {
             self.search_soon(now);
             return None;
         }
+        if let Some(first) = search.next_slice.filter(|_| search.candidates.is_empty()) {
+            search = Search::of_slice(now, on_disks(first, SLICE)); // I1
+        }
         let request = match &search.stage {
             _ if search.candidates.is_empty() => return None,
             Stage::Counter => MetaRequest::Get { key: keys::LEDGER_COUNTER.to_owned() },
-            Stage::Listing { after } => {
-                MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: after.clone(), limit: PAGE }
+            Stage::Listing { after, .. } => {
+                MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: Some(after.clone()), limit: PAGE }
             }
             Stage::Confirming => {
                 let batch = search.candidates.iter().take(BATCH);
@@ -123,16 +151,18 @@ impl Orphans {
                 let first = LedgerId::compose(self.region, 0);
                 let allocated = first..LedgerId(first.0.saturating_add(next.unwrap_or(0)));
                 search.candidates.retain(|ledger| ledger.region() == self.region && allocated.contains(ledger)); // I3
-                search.stage = Stage::Listing { after: None };
+                search.stage = search.listing();
             }
-            (Stage::Listing { .. }, MetaResponse::Range { items, more }) => {
+            (Stage::Listing { last, .. }, MetaResponse::Range { items, more }) => {
                 for (key, _) in items {
                     if let Some(Key::Ledger(ledger)) = Key::parse(key) {
                         search.candidates.remove(&ledger);
                     }
                 }
-                let last = items.last().filter(|_| *more).map(|(key, _)| key.clone());
-                search.stage = if last.is_some() { Stage::Listing { after: last } } else { Stage::Confirming };
+                search.stage = match items.last() {
+                    Some((key, _)) if *more && key < last => Stage::Listing { after: key.clone(), last: last.clone() },
+                    Some(_) | None => Stage::Confirming,
+                };
             }
             (Stage::Confirming, MetaResponse::Committed { .. }) => {
                 return std::iter::from_fn(|| search.candidates.pop_first()).take(BATCH).collect();

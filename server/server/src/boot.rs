@@ -142,7 +142,11 @@ impl Server {
             cluster = Some(pool.block_on(joining)?);
         }
 
-        // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader.
+        // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader. The
+        // bookie builds its index meanwhile.
+        let node = cluster.as_ref().map_or(STANDALONE.node, |cluster| cluster.membership.node);
+        let bookie_config = config.clone();
+        let bookie = pool.spawn_blocking(move || disk_set(&bookie_config, node, logs));
         let (mut storage, topics) = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
         drop(recovery_ports);
         if cluster.is_none() {
@@ -173,7 +177,7 @@ impl Server {
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
         let (brokers, accounts) =
             shards::brokers(&config, &options, secrets, storage.internal_key.as_ref(), name_detected, seed);
-        let bookie = disk_set(&config, me, logs);
+        let bookie = pool.block_on(bookie).map_err(|error| BootError::Storage(error.to_string()))?;
         let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage);
         let regions = feed_snapshot(&mut nodes, clock, &storage.watch, &topics);
         drop(topics);

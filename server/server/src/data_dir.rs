@@ -134,9 +134,10 @@ impl DataDirState {
 
 /// The number of ledgers with data in the log, excluding deleted ones.
 pub(crate) fn count_ledgers(log: &RecoveredLog) -> usize {
-    let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(ledger));
-    let kept: std::collections::BTreeSet<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();
-    kept.into_iter().filter(|ledger| !deleted(ledger)).count()
+    let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(&ledger));
+    let ledgers = log.files.iter().flat_map(|file| file.index.ledgers());
+    let kept: std::collections::BTreeSet<_> = ledgers.map(|(id, _)| id).collect();
+    kept.into_iter().filter(|ledger| !deleted(*ledger)).count()
 }
 
 fn config_error(config: &ServerConfig, name: &str, problem: &Inconsistency) -> BootError {

@@ -61,6 +61,8 @@ pub struct BookieOptions {
     pub deletes_unlisted: bool,
     /// Tells a recovery that entries which may be lost do not exist, so that it can close their ledger without them.
     pub unclean_recovery: bool,
+    /// Above this many ledgers, the index entries of small ones that are not being written are packed.
+    pub unpacked_ledgers_max: usize,
 }
 
 impl BookieOptions {
@@ -78,6 +80,7 @@ impl BookieOptions {
             start: BookieStart::Clean,
             deletes_unlisted: true,
             unclean_recovery: false,
+            unpacked_ledgers_max: 1 << 15,
         }
     }
 }

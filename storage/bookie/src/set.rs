@@ -124,6 +124,13 @@ impl DiskSet {
         self.disks.ledgers().collect()
     }
 
+    /// The lowest `limit` of [`Self::ledgers`] from `first` on.
+    pub fn ledgers_from(&self, first: LedgerId, limit: usize) -> BTreeSet<LedgerId> {
+        let of_disks = self.disks.iter().flat_map(|(_, bookie)| bookie.member().ledgers_from(first, limit));
+        let sorted: BTreeSet<LedgerId> = of_disks.collect();
+        sorted.into_iter().take(limit).collect()
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let marking = self.marking.is_due(&self.disks).then_some(Mono::default());
         self.disks.iter().map(|(_, bookie)| bookie.next_deadline()).fold(marking, earliest)
@@ -142,7 +149,7 @@ impl DiskSet {
         self.disks.iter().all(|(_, bookie)| bookie.is_read_only())
     }
 
-    /// Whether any ledger is in limbo. This looks at every ledger.
+    /// Whether any ledger is in limbo.
     pub fn may_lack_entries(&self) -> bool {
         match self.limbo_after(LedgerId(0)) {
             LimboStatus::Unmeasured => true,

@@ -98,7 +98,8 @@ impl TestDevice {
 
     /// Entries that the recovered indexes know.
     fn indexed(&self) -> Vec<i64> {
-        let runs = self.log.files.iter().filter_map(|f| f.index.ledgers.get(&LedgerId(1))).flat_map(|l| &l.runs);
+        let ledgers = self.log.files.iter().flat_map(|file| file.index.ledgers());
+        let runs = ledgers.filter(|(id, _)| *id == LedgerId(1)).flat_map(|(_, ledger)| ledger.runs);
         runs.flat_map(|run| (run.first.0..).take(run.count as usize)).collect()
     }
 }

@@ -45,7 +45,8 @@ impl TestNode {
         let end = self.now + time;
         while let Some(at) = self.orphans.next_deadline().filter(|at| *at <= end) {
             self.now = self.now.max(at);
-            let Some((id, request)) = self.orphans.on_deadline(self.now, || self.disk.clone()) else { continue };
+            let on_disks = |first, limit| self.disk.range(first..).take(limit).copied().collect();
+            let Some((id, request)) = self.orphans.on_deadline(self.now, on_disks) else { continue };
             let Some(response) = respond(self, &request) else { continue };
             for ledger in self.orphans.handle_meta(self.now, id, &response) {
                 self.disk.remove(&ledger);
@@ -72,6 +73,23 @@ fn missed_deletions_are_found_after_a_start_after_a_connection_change_and_withou
     node.miss_deletion(ledger(2));
     node.run(INTERVAL);
     assert_eq!((node.disk.first(), node.disk.len()), (Some(&ledger(4)), 1998));
+}
+
+#[test]
+fn many_ledgers_are_searched_in_slices_that_list_each_key_about_once() {
+    let count = 2 * SLICE as u64 + 500;
+    let mut node = TestNode::with_ledgers(count);
+    node.meta.apply(&MetaRequest::Reserve { key: keys::LEDGER_COUNTER.to_owned(), by: count });
+    let orphans = [1, SLICE as u64, SLICE as u64 + 1, count].map(ledger);
+    orphans.into_iter().for_each(|orphan| node.miss_deletion(orphan));
+    let mut pages = 0;
+    node.run_with(3 * DELAY, |node, request| {
+        assert!(node.orphans.search.as_ref().unwrap().candidates.len() <= SLICE);
+        pages += u64::from(matches!(request, MetaRequest::Range { .. }));
+        Some(node.meta.apply(request).0)
+    });
+    assert_eq!(node.disk, (1..=count).map(ledger).filter(|ledger| !orphans.contains(ledger)).collect());
+    assert!(pages <= count / u64::from(PAGE) + 3, "{pages}");
 }
 
 #[test]

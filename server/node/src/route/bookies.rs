@@ -144,7 +144,8 @@ impl Node {
     }
 
     pub(super) fn continue_orphan_search(&mut self, now: Now, out: &mut Vec<Output>) {
-        if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
+        let on_disks = |first, limit| self.bookie.ledgers_from(first, limit);
+        if let Some((id, request)) = self.orphans.on_deadline(now.mono, on_disks) {
             out.push(Output::Meta { id, request });
         }
     }

@@ -3,7 +3,7 @@
 use super::{format, records, role};
 use crate::boot_error::{BootError, io_error};
 use crate::cluster::removal;
-use crate::cluster::startup::{ClusterStartup, LocalNode};
+use crate::cluster::startup::ClusterStartup;
 use crate::config::ServerConfig;
 use crate::data_dir::{self, DataDirState};
 use crate::disks::{Disks, Layout, Logs};
@@ -80,7 +80,7 @@ pub(super) fn open_log(
     disks.before_caching(move || format::require_write_caching(&data));
 
     // A standalone node deletes the ledgers that its metadata does not list (`data_dir` I2).
-    if !config.node.is_multi_node() {
+    if !config.node.is_multi_node() && !dir_state.meta {
         let ledgers = match &logs {
             Logs::Default(log) => data_dir::count_ledgers(log),
             Logs::Labelled(all, _) => all.iter().flat_map(|disk| &disk.log).map(data_dir::count_ledgers).sum(),
@@ -90,16 +90,17 @@ pub(super) fn open_log(
     Ok((disks, logs))
 }
 
-pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> DiskSet {
+/// Builds the index of the ledgers, which takes long if there are millions.
+pub(super) fn disk_set(config: &ServerConfig, node: NodeId, logs: Logs) -> DiskSet {
     // In a multi-node region, `node::orphans` has the metadata's leader confirm each deletion.
-    let deletes_unlisted = !me.shared;
+    let deletes_unlisted = !config.node.is_multi_node();
     let unclean_recovery = config.storage.unclean_recovery;
     let options = BookieOptions { deletes_unlisted, unclean_recovery, ..config.resources().bookie_options() };
     match logs {
         Logs::Default(log) => {
-            DiskSet::single(Bookie::new(me.node, options, log), config.data.join("log").display().to_string())
+            DiskSet::single(Bookie::new(node, options, log), config.data.join("log").display().to_string())
         }
-        Logs::Labelled(disks, start) => DiskSet::new(me.node, BookieOptions { start, ..options }, disks),
+        Logs::Labelled(disks, start) => DiskSet::new(node, BookieOptions { start, ..options }, disks),
     }
 }
 

@@ -157,44 +157,53 @@ impl FileIndex {
         assert!(out.len() == self.encoded_len(), "FileIndex I2: {} == {}", out.len(), self.encoded_len());
         out.freeze()
     }
+}
 
+/// The index of a file at startup. Its ledgers stay encoded, which takes a third of the memory.
+#[derive(Clone, Debug)]
+pub struct StoredIndex {
+    /// As in [`FileIndex`].
+    pub deleted: BTreeSet<LedgerId>,
+    pub losses: BTreeSet<Loss>,
+    ledgers: Bytes,
+}
+
+impl From<&FileIndex> for StoredIndex {
+    fn from(index: &FileIndex) -> Self {
+        Self::decode(&index.encode()).expect("FileIndex: it reads back")
+    }
+}
+
+impl StoredIndex {
     /// Decodes an index whose checksum was verified; `None` if the format is unknown.
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &Bytes) -> Option<Self> {
         let mut cursor = Cursor { bytes };
         let fixed = cursor.take(FIXED_BYTES)?;
         if fixed[0] != FOOTER_FORMAT {
             return None;
         }
-        let deleted = u32_at(fixed, 4);
-        let losses = u32_at(fixed, 8);
-        let ledgers = u32_at(fixed, 12);
-        let mut index = Self::default();
-        for _ in 0..deleted {
-            index.deleted.insert(LedgerId(u64_at(cursor.take(DELETED_BYTES)?, 0)));
+        let mut deleted = BTreeSet::new();
+        for _ in 0..u32_at(fixed, 4) {
+            deleted.insert(LedgerId(u64_at(cursor.take(DELETED_BYTES)?, 0)));
         }
-        for _ in 0..losses {
+        let mut losses = BTreeSet::new();
+        for _ in 0..u32_at(fixed, 8) {
             let raw = cursor.take(LOSS_BYTES)?;
             let measured = u64_at(raw, 0) != 0;
             let file = FileId(u64_at(raw, 8));
-            index.losses.insert(Loss { file, up_to: u64_at(raw, 16), measured });
+            losses.insert(Loss { file, up_to: u64_at(raw, 16), measured });
         }
-        for _ in 0..ledgers {
-            let raw = cursor.take(LEDGER_BYTES)?;
-            let counted = u32_at(raw, 20);
-            let runs = usize::try_from(counted & !(CACHED | POWER_LOSS)).ok()?;
-            let raw_runs = cursor.take(runs.checked_mul(RUN_BYTES)?)?;
-            let (fenced, mark) = decode_flags(u32_at(raw, 16), counted & POWER_LOSS != 0);
-            let ledger = LedgerInFile {
-                fenced,
-                cached: counted & CACHED != 0,
-                mark,
-                lac: EntryId(i64_at(raw, 8)),
-                runs: raw_runs.as_chunks().0.iter().map(decode_run).collect(),
-            };
-            index.run_count += ledger.runs.len();
-            index.ledgers.insert(LedgerId(u64_at(raw, 0)), ledger);
+        let ledgers = bytes.slice_ref(cursor.bytes);
+        for _ in 0..u32_at(fixed, 12) {
+            cursor.take_ledger()?;
         }
-        cursor.bytes.is_empty().then_some(index)
+        cursor.bytes.is_empty().then_some(Self { deleted, losses, ledgers })
+    }
+
+    /// See [`FileIndex::ledgers`].
+    pub fn ledgers(&self) -> impl Iterator<Item = (LedgerId, LedgerInFile)> {
+        let mut cursor = Cursor { bytes: &self.ledgers };
+        std::iter::from_fn(move || cursor.take_ledger()).map(|(raw, raw_runs)| decode_ledger(raw, raw_runs))
     }
 }
 
@@ -224,6 +233,19 @@ fn decode_flags(flags: u32, has_power_loss: bool) -> (bool, Option<LimboMark>) {
     (flags & 1 != 0, (mark.loss > 0 || has_power_loss).then_some(mark))
 }
 
+fn decode_ledger(raw: &[u8], raw_runs: &[u8]) -> (LedgerId, LedgerInFile) {
+    let counted = u32_at(raw, 20);
+    let (fenced, mark) = decode_flags(u32_at(raw, 16), counted & POWER_LOSS != 0);
+    let ledger = LedgerInFile {
+        fenced,
+        cached: counted & CACHED != 0,
+        mark,
+        lac: EntryId(i64_at(raw, 8)),
+        runs: raw_runs.as_chunks().0.iter().map(decode_run).collect(),
+    };
+    (LedgerId(u64_at(raw, 0)), ledger)
+}
+
 fn decode_run(raw: &[u8; RUN_BYTES]) -> FileRun {
     FileRun {
         first: EntryId(i64_at(raw, 0)),
@@ -247,5 +269,12 @@ impl<'a> Cursor<'a> {
         let (head, rest) = self.bytes.split_at_checked(len)?;
         self.bytes = rest;
         Some(head)
+    }
+
+    /// The bytes of a ledger, and those of its runs.
+    fn take_ledger(&mut self) -> Option<(&'a [u8], &'a [u8])> {
+        let raw = self.take(LEDGER_BYTES)?;
+        let runs = usize::try_from(u32_at(raw, 20) & !(CACHED | POWER_LOSS)).ok()?;
+        Some((raw, self.take(runs.checked_mul(RUN_BYTES)?)?))
     }
 }

@@ -37,7 +37,7 @@ pub(crate) use check::{GroupCheck, check_group};
 pub(crate) use collect::entry_data;
 pub use collect::{Collected, RecordScanner, ScanStep, collect};
 pub use group::{GROUP_ALIGN, GROUP_HEADER_BYTES};
-pub use index::{CHUNK_BYTES, FileIndex, FileRun, LedgerInFile};
+pub use index::{CHUNK_BYTES, FileIndex, FileRun, LedgerInFile, StoredIndex};
 pub use read_ahead::LogBytes;
 pub use record::{
     LimboMark, Loss, RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView, delete_record, entry_record,

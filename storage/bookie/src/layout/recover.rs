@@ -12,7 +12,7 @@ use super::record::Loss;
 use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan, scan_among};
 use super::types::FileId;
 use super::writer::{GroupWriter, OpenFile, Resume};
-use super::{FileIndex, FooterRef, LayoutOptions};
+use super::{FooterRef, LayoutOptions, StoredIndex};
 use crate::layout::group::{GROUP_HEADER_BYTES, GroupHeader};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,7 @@ pub struct RecoveredFile {
     pub used: u64,
     /// Nothing will be written to it any more.
     pub sealed: bool,
-    pub index: FileIndex,
+    pub index: StoredIndex,
 }
 
 /// Unidentified records below this file offset are lost.
@@ -154,7 +154,7 @@ impl RecoveryBuilder<'_> {
             file: tail,
             used: outcome.end,
             sealed: outcome.sealed.is_some(),
-            index: outcome.index.clone(),
+            index: StoredIndex::from(&outcome.index),
         });
         let mut highest = tail;
         if let Some((footer, next)) = outcome.sealed {
@@ -229,7 +229,12 @@ impl RecoveryBuilder<'_> {
             self.log.lost.push(LostRange { file, up_to: found.lost_up_to });
         }
         self.sealed.insert(file, footer.unwrap_or(FooterRef { offset: found.end, len: 0 }));
-        self.log.files.push(RecoveredFile { file, used: found.end, sealed: true, index: found.index });
+        self.log.files.push(RecoveredFile {
+            file,
+            used: found.end,
+            sealed: true,
+            index: StoredIndex::from(&found.index),
+        });
     }
 
     fn report_loss(&mut self, file: FileId, offset: u64, up_to: u64, reason: &'static str) {

@@ -11,7 +11,7 @@ use super::FooterRef;
 use super::caching::BootTag;
 use super::files_list::FilesList;
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader};
-use super::index::FileIndex;
+use super::index::{FileIndex, StoredIndex};
 use super::read_ahead::{LogBytes, ReadAhead};
 use super::record::{RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView};
 use super::types::FileId;
@@ -102,7 +102,7 @@ pub(super) fn scan_among(file: FileId, bytes: &dyn LogBytes, exists: impl Fn(Fil
 }
 
 /// Reads a sealed file's index from its footer; `None` when the footer is damaged.
-pub(crate) fn read_footer(file: FileId, bytes: &dyn LogBytes, footer: FooterRef) -> Option<FileIndex> {
+pub(crate) fn read_footer(file: FileId, bytes: &dyn LogBytes, footer: FooterRef) -> Option<StoredIndex> {
     let raw = bytes.read_at(footer.offset, usize::try_from(footer.len).ok()?).ok()?;
     let (header, _) = GroupHeader::decode(&raw)?;
     let records_len = usize::try_from(header.records_len).ok()?;
@@ -111,7 +111,7 @@ pub(crate) fn read_footer(file: FileId, bytes: &dyn LogBytes, footer: FooterRef)
     let (records, good) = split_records(&header, &records, footer.offset + GROUP_HEADER_BYTES as u64)?;
     let here = header.file == file && header.offset == footer.offset;
     let record = records.first().filter(|r| here && good && r.view.kind == RecordKind::Footer)?;
-    FileIndex::decode(&record.content)
+    StoredIndex::decode(&record.content)
 }
 
 /// The result of validating a group.

@@ -62,7 +62,7 @@ fn write(batches: &[Vec<(u64, usize)>], options: LayoutOptions) -> Written {
 /// Reads one entry through the recovered indexes, as the bookie does; `Err(true)` = indexed but damaged.
 fn read(log: &RecoveredLog, files: &Files, ledger: LedgerId, entry: EntryId) -> Result<EntryData, bool> {
     for file in log.files.iter().rev() {
-        let Some(found) = file.index.ledgers.get(&ledger) else { continue };
+        let Some((_, found)) = file.index.ledgers().find(|(id, _)| *id == ledger) else { continue };
         let covers = |r: &&FileRun| (r.first.0..r.first.0 + i64::from(r.count)).contains(&entry.0);
         if let Some(run) = found.runs.iter().find(covers) {
             let block = &files[&file.file][run.offset as usize..(run.offset + run.span) as usize];
@@ -77,12 +77,12 @@ fn read(log: &RecoveredLog, files: &Files, ledger: LedgerId, entry: EntryId) -> 
 /// Asserts that every indexed entry was written with this content. The unacknowledged ledger `offered` is exempt.
 fn assert_nothing_invented(log: &RecoveredLog, files: &Files, written: &Written, offered: Option<LedgerId>) {
     for file in &log.files {
-        for (ledger, found) in file.index.ledgers.iter().filter(|(ledger, _)| Some(**ledger) != offered) {
+        for (ledger, found) in file.index.ledgers().filter(|(ledger, _)| Some(*ledger) != offered) {
             for run in &found.runs {
                 for entry in (run.first.0..).take(run.count as usize).map(EntryId) {
-                    let known = written.entries.iter().find(|w| w.0 == *ledger && w.1 == entry);
+                    let known = written.entries.iter().find(|w| w.0 == ledger && w.1 == entry);
                     let (_, _, len, ..) = known.unwrap_or_else(|| panic!("{ledger}:{entry} was never written"));
-                    if let Ok(got) = read(log, files, *ledger, entry) {
+                    if let Ok(got) = read(log, files, ledger, entry) {
                         assert_eq!(got, data(ledger.0, entry.0, *len));
                     }
                 }
@@ -297,7 +297,7 @@ fn a_recycled_file_never_exposes_stale_records() {
     let (_, log) = written.disk.crash();
     assert!(log.damage.is_empty() && log.lost.is_empty());
     let newest = log.files.last().unwrap();
-    assert!(newest.index.ledgers.keys().eq([LedgerId(7)].iter()), "old content stayed hidden");
+    assert!(newest.index.ledgers().map(|(id, _)| id).eq([LedgerId(7)]), "old content stayed hidden");
 }
 
 #[test]

@@ -9,30 +9,17 @@
 
 use super::files::{FileNo, FileTable, file_no};
 use super::id_ranges::IdRanges;
-use super::runs::{Run, RunList};
+use super::ledger_table::{Ledger, LedgerTable};
+use super::runs::Run;
 use crate::disk::Placement;
 use crate::layout::{LimboMark, Loss, RECORD_HEADER_BYTES, RecoveredFile};
 use base::{EntryId, LedgerId};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use wire::bookie::EntryRange;
 
 /// Bytes of a record without content.
 const EMPTY_RECORD_BYTES: u32 = RECORD_HEADER_BYTES as u32;
-
-#[derive(Debug)]
-pub(crate) struct Ledger {
-    pub(crate) runs: RunList,
-    /// The highest LAC carried by any entry.
-    pub(crate) lac: EntryId,
-    /// The file that contains the fence record.
-    pub(crate) fence: Option<FileNo>,
-    /// The ledger's limbo mark and the file that contains it.
-    pub(crate) mark: Option<(LimboMark, FileNo)>,
-    /// Found at boot and not written to since.
-    pub(crate) untouched: bool,
-    /// A durable entry was added with write caching.
-    pub(crate) cached: bool,
-}
 
 /// A deleted ledger that may still have records in files `first..=last`.
 #[derive(Clone, Copy, Debug)]
@@ -43,9 +30,9 @@ struct Tombstone {
     last: FileNo,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Index {
-    ledgers: BTreeMap<LedgerId, Ledger>,
+    ledgers: LedgerTable,
     deleted: BTreeMap<LedgerId, Tombstone>,
     /// Deleted ledgers without a tombstone.
     forgotten: IdRanges,
@@ -54,6 +41,16 @@ pub(crate) struct Index {
 }
 
 impl Index {
+    pub(crate) fn new(unpacked_ledgers_max: usize) -> Self {
+        Self {
+            ledgers: LedgerTable::new(unpacked_ledgers_max),
+            deleted: BTreeMap::new(),
+            forgotten: IdRanges::default(),
+            losses: BTreeMap::new(),
+            files: FileTable::default(),
+        }
+    }
+
     /// Loads a file recovered at startup; files must be applied oldest first.
     pub(crate) fn apply_file(&mut self, recovered: &RecoveredFile) {
         let file = file_no(recovered.file);
@@ -62,28 +59,30 @@ impl Index {
             self.delete(ledger);
             self.apply_tombstone(ledger, file);
         }
-        for (&id, found) in &recovered.index.ledgers {
+        for (id, found) in recovered.index.ledgers() {
+            let is_deleted = self.is_deleted(id);
             let files = &mut self.files;
-            let ledger = self.ledgers.entry(id).or_insert_with(|| Ledger::new(true));
-            ledger.lac = ledger.lac.max(found.lac);
-            ledger.cached |= found.cached;
-            for run in &found.runs {
-                ledger.runs.insert(Run::from_file(file, run), files);
-            }
-            if found.fenced {
-                self.apply_fence(id, file);
-            }
-            if let Some(mark) = found.mark {
-                self.apply_mark(id, mark, file);
-            }
+            self.ledgers.recover(id, |ledger| {
+                ledger.lac = ledger.lac.max(found.lac);
+                ledger.cached |= found.cached;
+                for run in &found.runs {
+                    ledger.runs.insert(Run::from_file(file, run), files);
+                }
+                if found.fenced && !is_deleted {
+                    set_fence(ledger, file, files);
+                }
+                if let Some(mark) = found.mark.filter(|_| !is_deleted) {
+                    set_mark(ledger, mark, file, files);
+                }
+            });
         }
         for &loss in &recovered.index.losses {
             self.apply_loss(loss, file);
         }
     }
 
-    pub(crate) fn get(&self, ledger: LedgerId) -> Option<&Ledger> {
-        self.ledgers.get(&ledger)
+    pub(crate) fn get(&self, ledger: LedgerId) -> Option<Cow<'_, Ledger>> {
+        self.ledgers.get(ledger)
     }
 
     pub(crate) fn is_deleted(&self, ledger: LedgerId) -> bool {
@@ -113,27 +112,28 @@ impl Index {
         if self.is_deleted(id) {
             return false;
         }
-        let ledger = self.ledgers.entry(id).or_insert_with(|| Ledger::new(false));
-        ledger.untouched = false;
-        ledger.lac = ledger.lac.max(lac);
-        ledger.runs.record(entry, placement, &mut self.files);
+        self.ledgers.update(id, |ledger| {
+            ledger.untouched = false;
+            ledger.lac = ledger.lac.max(lac);
+            ledger.runs.record(entry, placement, &mut self.files);
+        });
         true
     }
 
     pub(crate) fn set_cached(&mut self, id: LedgerId) {
-        if let Some(ledger) = self.ledgers.get_mut(&id) {
-            ledger.cached = true;
+        if self.get(id).is_some_and(|ledger| !ledger.cached) {
+            self.ledgers.update(id, |ledger| ledger.cached = true);
         }
     }
 
     /// Indexes a relocated entry, unless the entry is no longer live in file `from`.
     pub(crate) fn apply_relocated(&mut self, id: LedgerId, entry: EntryId, from: FileNo, placement: Placement) -> bool {
-        let Some(ledger) = self.ledgers.get_mut(&id) else {
+        let Some(ledger) = self.get(id) else {
             return false;
         };
         let wanted = ledger.runs.from(entry).and_then(|r| r.first()).is_some_and(|run| run.file == from);
         if wanted {
-            ledger.runs.record(entry, placement, &mut self.files);
+            self.ledgers.update(id, |ledger| ledger.runs.record(entry, placement, &mut self.files));
         }
         wanted
     }
@@ -143,14 +143,12 @@ impl Index {
         if self.is_deleted(id) {
             return;
         }
-        let ledger = self.ledgers.entry(id).or_insert_with(|| Ledger::new(false));
-        let old = ledger.fence.replace(file);
-        self.move_pin(old, file);
+        self.ledgers.update(id, |ledger| set_fence(ledger, file, &mut self.files));
     }
 
     /// Removes a ledger immediately, while its tombstone is in flight. Returns false if the ledger is unknown.
     pub(crate) fn delete(&mut self, id: LedgerId) -> bool {
-        let Some(ledger) = self.ledgers.remove(&id) else {
+        let Some(ledger) = self.ledgers.remove(id) else {
             return false;
         };
         let newest = self.files.newest();
@@ -180,12 +178,12 @@ impl Index {
             tombstone.last = tombstone.last.max(file);
         }
         let old = tombstone.file.replace(file);
-        self.move_pin(old, file);
+        move_pin(&mut self.files, old, file);
     }
 
     pub(crate) fn apply_loss(&mut self, loss: Loss, file: FileNo) {
         let old = self.losses.insert(loss, file);
-        self.move_pin(old, file);
+        move_pin(&mut self.files, old, file);
     }
 
     /// Indexes a durable mark, creating the ledger if it is unknown. Ignored if the current mark is newer.
@@ -193,19 +191,7 @@ impl Index {
         if self.is_deleted(id) {
             return;
         }
-        let ledger = self.ledgers.entry(id).or_insert_with(|| Ledger::new(false));
-        if ledger.mark.is_some_and(|(present, _)| present > mark) {
-            return;
-        }
-        let old = ledger.mark.replace((mark, file)).map(|(_, file)| file);
-        self.move_pin(old, file);
-    }
-
-    fn move_pin(&mut self, old: Option<FileNo>, new: FileNo) {
-        self.files.pin(new, EMPTY_RECORD_BYTES); // I3; runs manage their own pins.
-        if let Some(old) = old {
-            self.files.unpin(old, EMPTY_RECORD_BYTES);
-        }
+        self.ledgers.update(id, |ledger| set_mark(ledger, mark, file, &mut self.files));
     }
 
     /// Drops the tombstones that are no longer needed after a file was freed (I2).
@@ -233,7 +219,7 @@ impl Index {
 
     /// Whether the ledger's current fence record is in `file`.
     pub(crate) fn is_fence_in(&self, id: LedgerId, file: FileNo) -> bool {
-        self.ledgers.get(&id).is_some_and(|ledger| ledger.fence == Some(file))
+        self.get(id).is_some_and(|ledger| ledger.fence == Some(file))
     }
 
     pub(crate) fn is_tombstone_in(&self, id: LedgerId, file: FileNo) -> bool {
@@ -241,7 +227,7 @@ impl Index {
     }
 
     pub(crate) fn is_mark_in(&self, id: LedgerId, mark: LimboMark, file: FileNo) -> bool {
-        self.ledgers.get(&id).is_some_and(|ledger| ledger.mark == Some((mark, file)))
+        self.get(id).is_some_and(|ledger| ledger.mark == Some((mark, file)))
     }
 
     pub(crate) fn is_loss_in(&self, loss: Loss, file: FileNo) -> bool {
@@ -253,8 +239,14 @@ impl Index {
         self.deleted.values().filter(|tombstone| tombstone.file == Some(file)).count() as u64
     }
 
-    pub(crate) fn ledgers(&self) -> impl Iterator<Item = (LedgerId, &Ledger)> {
-        self.ledgers.iter().map(|(id, ledger)| (*id, ledger))
+    /// All ledgers, in no particular order.
+    pub(crate) fn ledgers(&self) -> impl Iterator<Item = (LedgerId, Cow<'_, Ledger>)> {
+        self.ledgers.iter()
+    }
+
+    /// The ledgers from `first` on, in order.
+    pub(crate) fn ids_from(&self, first: LedgerId) -> impl Iterator<Item = LedgerId> {
+        self.ledgers.ids_from(first)
     }
 
     pub(crate) fn ledger_count(&self) -> usize {
@@ -263,27 +255,40 @@ impl Index {
 
     /// Ledgers that may have lost entries and are not repaired.
     pub(crate) fn suspects(&self) -> impl Iterator<Item = (LedgerId, LimboMark)> {
-        let mark = |ledger: &Ledger| ledger.mark.map(|(mark, _)| mark).filter(|mark| !mark.repaired);
-        self.ledgers.iter().filter_map(move |(id, ledger)| Some((*id, mark(ledger)?)))
+        self.ledgers.in_limbo()
     }
 
     /// The entries that overlap this byte range of a file.
     pub(crate) fn entries_within(&self, file: FileNo, from: u64, end: u64) -> Vec<(LedgerId, EntryRange)> {
-        let of = |(id, ledger): (&LedgerId, &Ledger)| {
-            let id = *id;
-            ledger.runs.entries_within(file, from, end).map(move |range| (id, range)).collect::<Vec<_>>()
-        };
-        self.ledgers.iter().flat_map(of).collect()
+        let mut entries = Vec::new();
+        for (id, ledger) in self.ledgers() {
+            entries.extend(ledger.runs.entries_within(file, from, end).map(|range| (id, range)));
+        }
+        entries
     }
 
     /// The number of index points in memory.
     pub(crate) fn points(&self) -> usize {
-        self.ledgers.values().map(|ledger| ledger.runs.len()).sum()
+        self.ledgers().map(|(_, ledger)| ledger.runs.len()).sum()
     }
 }
 
-impl Ledger {
-    fn new(untouched: bool) -> Self {
-        Self { runs: RunList::default(), lac: EntryId::NONE, fence: None, mark: None, untouched, cached: false }
+fn set_fence(ledger: &mut Ledger, file: FileNo, files: &mut FileTable) {
+    let old = ledger.fence.replace(file);
+    move_pin(files, old, file);
+}
+
+fn set_mark(ledger: &mut Ledger, mark: LimboMark, file: FileNo, files: &mut FileTable) {
+    if ledger.mark.is_some_and(|(present, _)| present > mark) {
+        return;
+    }
+    let old = ledger.mark.replace((mark, file)).map(|(_, file)| file);
+    move_pin(files, old, file);
+}
+
+fn move_pin(files: &mut FileTable, old: Option<FileNo>, new: FileNo) {
+    files.pin(new, EMPTY_RECORD_BYTES); // I3; runs manage their own pins.
+    if let Some(old) = old {
+        files.unpin(old, EMPTY_RECORD_BYTES);
     }
 }

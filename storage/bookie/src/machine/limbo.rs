@@ -94,7 +94,7 @@ impl Bookie {
             return;
         }
         self.limbo.measuring = true;
-        let on_disk: BTreeSet<LedgerId> = self.index.ledgers().map(|(id, _)| id).collect();
+        let on_disk: BTreeSet<LedgerId> = self.index.ids_from(LedgerId(0)).collect();
         let before = self.index.ledgers().filter_map(|(_, ledger)| ledger.mark).map(|(mark, _)| mark.loss).max();
         let mark = LimboMark { loss: before.unwrap_or(0) + 1, repaired: false }; // I2
         for &ledger in on_disk.union(known) {

@@ -22,7 +22,13 @@ impl<'a> Member<'a> {
 
     /// The ledgers with records that are durable or in flight; some repeat.
     pub(crate) fn ledgers(self) -> impl Iterator<Item = LedgerId> + 'a {
-        self.0.index.ledgers().map(|(id, _)| id).chain(self.0.pending.ledgers())
+        self.ledgers_from(LedgerId(0), usize::MAX)
+    }
+
+    /// Like [`Self::ledgers`], but only those from `first` on, and of the durable ones only the lowest `limit`.
+    pub(crate) fn ledgers_from(self, first: LedgerId, limit: usize) -> impl Iterator<Item = LedgerId> + 'a {
+        let in_flight = self.0.pending.ledgers().filter(move |ledger| *ledger >= first);
+        self.0.index.ids_from(first).take(limit).chain(in_flight)
     }
 
     pub(crate) fn mark(self, ledger: LedgerId) -> Option<LimboMark> {

@@ -27,6 +27,7 @@ mod damage;
 mod files;
 mod id_ranges;
 mod index;
+mod ledger_table;
 mod limbo;
 mod member;
 mod orphans;
@@ -106,9 +107,9 @@ enum AddDecision {
 impl Bookie {
     /// A bookie over a log that the device has just opened.
     pub fn new(node: NodeId, options: BookieOptions, log: RecoveredLog) -> Self {
-        let mut index = Index::default();
-        for file in &log.files {
-            index.apply_file(file);
+        let mut index = Index::new(options.unpacked_ledgers_max);
+        for file in log.files {
+            index.apply_file(&file);
         }
         index.drop_idle_tombstones();
         index.files.collect_empty();
@@ -321,6 +322,7 @@ impl Bookie {
 
         // Fences are checked before retries: a fenced writer must get no further acknowledgement, even of a stored entry.
         let known = self.index.get(add.ledger);
+        let known = known.as_deref();
         if !add.recovery {
             // A limbo mark fences too (LimboState I3).
             let has_fence_or_mark = known.is_some_and(|ledger| ledger.fence.is_some() || ledger.mark.is_some());

@@ -19,10 +19,14 @@ impl Bookie {
         self.record_start(fx);
         self.measure_losses(&listing.known, fx);
         self.unverified = UnverifiedLedgers::from_listing(listing);
-        let is_gone = |id| self.options.deletes_unlisted && listing.is_gone(id) && !self.pending.has_ledger(id);
-        let orphans = self.index.ledgers().filter(|(id, ledger)| ledger.untouched && is_gone(*id)); // I1
-        for ledger in orphans.map(|(id, _)| id).collect::<Vec<LedgerId>>() {
-            self.delete(ledger, None, fx);
+        if self.options.deletes_unlisted {
+            let is_gone = |id: &LedgerId| listing.is_gone(*id) && !self.pending.has_ledger(*id);
+            let is_untouched = |id: &LedgerId| self.index.get(*id).is_some_and(|ledger| ledger.untouched);
+            let orphans: Vec<LedgerId> =
+                self.index.ids_from(LedgerId(0)).filter(is_gone).filter(is_untouched).collect(); // I1
+            for ledger in orphans {
+                self.delete(ledger, None, fx);
+            }
         }
         self.release_files(fx);
     }

@@ -80,7 +80,7 @@ impl Bookie {
     pub(super) fn read(&mut self, to: NodeId, params: ReadParams, attempt: u32, fx: &mut Fx) {
         let ledger = params.ledger;
         let known = self.index.get(ledger);
-        if let Some(runs) = known.and_then(|l| l.runs.from(params.from)) {
+        if let Some(runs) = known.as_ref().and_then(|l| l.runs.from(params.from)) {
             let span = plan_read(runs, &params);
             return self.start_read(InFlightRead { to, params, span, attempt }, fx);
         }
@@ -139,7 +139,8 @@ impl Bookie {
             let outcome = ReadOutcome::Entries(found.entries);
             return respond(to, BookieResponse::Read { id: params.id, ledger: params.ledger, outcome }, fx);
         }
-        let runs = self.index.get(params.ledger).and_then(|l| l.runs.from(params.from));
+        let known = self.index.get(params.ledger);
+        let runs = known.as_ref().and_then(|l| l.runs.from(params.from));
         let is_unmoved = runs.is_some_and(|runs| plan_read(runs, &params) == span);
         if !is_unmoved && attempt < ATTEMPTS_MAX {
             return self.read(to, params, attempt + 1, fx);

@@ -9,7 +9,7 @@
 use super::files::{FileNo, FileTable, file_no};
 use crate::disk::Placement;
 use crate::layout::{CHUNK_BYTES, FileRun};
-use base::EntryId;
+use base::{EntryId, varint};
 use wire::bookie::EntryRange;
 
 /// Consecutive entries that are stored close together in one file. 32 bytes.
@@ -69,7 +69,7 @@ impl Run {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RunList {
     runs: Vec<Run>,
 }
@@ -162,6 +162,27 @@ impl RunList {
 
     pub(crate) fn len(&self) -> usize {
         self.runs.len()
+    }
+
+    /// Appends the runs as varints.
+    pub(crate) fn pack(&self, out: &mut Vec<u8>) {
+        for run in &self.runs {
+            varint::put(out, run.first.cast_unsigned());
+            for number in [run.count, run.file, run.offset, run.span, run.bytes] {
+                varint::put(out, number.into());
+            }
+        }
+    }
+
+    /// Reads what [`Self::pack`] has written.
+    pub(crate) fn unpack(mut packed: &[u8]) -> Option<Self> {
+        let mut runs = Vec::new();
+        while !packed.is_empty() {
+            let first = varint::take(&mut packed).ok()?.cast_signed();
+            let mut take = || u32::try_from(varint::take(&mut packed).ok()?).ok();
+            runs.push(Run { first, count: take()?, file: take()?, offset: take()?, span: take()?, bytes: take()? });
+        }
+        Some(Self { runs })
     }
 
     /// Releases all pins, because the ledger is deleted.

@@ -164,7 +164,7 @@ proptest! {
             let stored = &disk.files[&at.file][at.offset as usize..][..at.len as usize];
             prop_assert!(stored == [&record.header[..], &record.head, &record.body].concat());
         }
-        let runs = log.files.iter().flat_map(|file| file.index.ledgers.values()).flat_map(|ledger| &ledger.runs);
+        let runs = log.files.iter().flat_map(|file| file.index.ledgers()).flat_map(|(_, ledger)| ledger.runs);
         let entries = durable.iter().filter(|(record, _)| view(record).is_entry());
         prop_assert_eq!(runs.map(|run| run.count as usize).sum::<usize>(), entries.count());
     }

@@ -136,7 +136,7 @@ impl Marking {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::{FileIndex, RecordView, mark_record};
+    use crate::layout::{FileIndex, RecordView, StoredIndex, mark_record};
 
     #[test]
     fn a_loss_number_is_the_same_in_memory_in_a_record_and_in_a_footer() {
@@ -146,7 +146,7 @@ mod tests {
             let mut index = FileIndex::default();
             index.apply(&RecordView::decode(&record.header).unwrap(), 0);
             assert_eq!(index.ledgers[&LedgerId(1)].mark.unwrap().loss, loss);
-            assert_eq!(FileIndex::decode(&index.encode()), Some(index), "I1");
+            assert!(StoredIndex::from(&index).ledgers().eq(index.ledgers), "I1");
         }
     }
 }

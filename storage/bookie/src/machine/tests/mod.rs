@@ -34,6 +34,7 @@ fn options() -> BookieOptions {
         start: BookieStart::Clean,
         deletes_unlisted: true,
         unclean_recovery: false,
+        unpacked_ledgers_max: 1,
     }
 }
 

@@ -72,8 +72,13 @@ impl TestNode {
             let absent = self.disks.iter_mut().filter(|disk| disk.health == Health::Retired);
             absent.for_each(|disk| disk.health = Health::Outdated);
         }
-        let options =
-            BookieOptions { start: self.start, scrub_pass: None, reserve_bytes: 1, ..BookieOptions::standard() };
+        let options = BookieOptions {
+            start: self.start,
+            scrub_pass: None,
+            reserve_bytes: 1,
+            unpacked_ledgers_max: 1,
+            ..BookieOptions::standard()
+        };
         self.set = DiskSet::new(NodeId(1), options, starts);
         self.is_stopped = false;
         let listing = LedgerListing { known: self.known.clone(), below: LedgerId(0) };
