@@ -40,7 +40,7 @@ pub enum MemoryKind {
     /// What subscriptions track of single entries, and their properties.
     Subscriptions,
     Delays,
-    /// Its records in the metadata store, which every node holds.
+    /// Its records in the view of the metadata, which every node holds.
     Metadata,
 }
 

@@ -1,8 +1,8 @@
 //! Local cache of the region's metadata, so that no decision waits for the store.
 //!
 //! Fed with each metadata change in order ([`Directory::apply`]); serves tenants, clusters, namespaces with their policies,
-//! topics and partitioned topics synchronously. Topics are stored as sorted local names only, so a namespace of 100,000 topics
-//! costs some tens of bytes per topic and can be listed page by page.
+//! topics and partitioned topics synchronously. Topics are stored as sorted local names only, which take about 15 bytes besides
+//! what they do not share with their neighbours, and can be listed page by page.
 //!
 //! **Invariants**
 //! - I1  it reflects the changes applied so far; the order in which records of different families arrive does not matter (a topic
@@ -26,6 +26,7 @@ mod region;
 pub(crate) mod services;
 pub(crate) mod topic_ids;
 mod topic_quota;
+mod topic_set;
 
 use crate::acl::Acls;
 use crate::cluster::ClusterData;
@@ -48,6 +49,7 @@ pub use records::{PartitionedRecord, TopicRecord};
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
+use topic_set::TopicSet;
 
 /// How many deleted partitioned topics are remembered.
 const DELETED_PARTITIONED_MAX: usize = 1000;
@@ -55,8 +57,8 @@ const DELETED_PARTITIONED_MAX: usize = 1000;
 /// What a namespace holds besides its policies. Each topic has its [`Directory::incarnation`].
 #[derive(Debug, Default)]
 struct NamespaceTopics {
-    persistent: BTreeMap<Box<str>, u64>,
-    non_persistent: BTreeMap<Box<str>, u64>,
+    persistent: TopicSet,
+    non_persistent: TopicSet,
     /// Built by the first search for a topic id, so that it takes no memory without Kafka clients.
     by_name_hash: std::sync::OnceLock<BTreeSet<(u64, Box<str>)>>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
@@ -70,14 +72,14 @@ struct NamespaceTopics {
 }
 
 impl NamespaceTopics {
-    fn of(&self, domain: Domain) -> &BTreeMap<Box<str>, u64> {
+    fn of(&self, domain: Domain) -> &TopicSet {
         match domain {
             Domain::Persistent => &self.persistent,
             Domain::NonPersistent => &self.non_persistent,
         }
     }
 
-    fn of_mut(&mut self, domain: Domain) -> &mut BTreeMap<Box<str>, u64> {
+    fn of_mut(&mut self, domain: Domain) -> &mut TopicSet {
         match domain {
             Domain::Persistent => &mut self.persistent,
             Domain::NonPersistent => &mut self.non_persistent,
@@ -238,10 +240,11 @@ impl Directory {
     }
 
     fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {
-        self.apply_kafka_property(&topic, kafka::Record::Topic, value);
-        self.apply_kafka_log(&topic, kafka::Record::Topic, value);
+        let with_properties = value.filter(|record| TopicRecord::may_have_properties(record));
+        self.apply_kafka_property(&topic, kafka::Record::Topic, with_properties);
+        self.apply_kafka_log(&topic, kafka::Record::Topic, with_properties);
         self.in_namespace(&topic, |topics, (domain, local)| match value {
-            Some(record) => topics.of_mut(domain).insert(local, groups::incarnation_of(record)),
+            Some(record) => topics.of_mut(domain).insert(&local, groups::incarnation_of(record)),
             None => topics.of_mut(domain).remove(&local),
         });
         DirectoryChange::Topic(topic)
@@ -354,10 +357,20 @@ impl Directory {
         after: Option<&str>,
         limit: usize,
     ) -> Vec<TopicName> {
-        let Some(topics) = self.topics.get(namespace) else { return Vec::new() };
-        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let locals = topics.of(domain).range::<str, _>((from, Bound::Unbounded)).take(limit);
-        locals.filter_map(|(local, _)| TopicName::new(domain, namespace.clone(), local).ok()).collect()
+        self.iter_topics(namespace, domain, after).take(limit).collect()
+    }
+
+    /// Like [`Self::topics_of`], one at a time.
+    pub fn iter_topics<'a>(
+        &'a self,
+        namespace: &'a NamespaceName,
+        domain: Domain,
+        after: Option<&'a str>,
+    ) -> impl Iterator<Item = TopicName> {
+        let topics = self.topics.get(namespace).into_iter();
+        let locals = topics.flat_map(move |topics| topics.of(domain).names_from(after.unwrap_or_default()));
+        let locals = locals.skip_while(move |local| Some(local.as_str()) == after);
+        locals.filter_map(move |local| TopicName::new(domain, namespace.clone(), &local).ok())
     }
 
     /// How many topics (partitions one by one) the namespace has in both domains.
@@ -418,6 +431,14 @@ impl Directory {
         let from = after.map_or(Bound::Unbounded, |topic| Bound::Excluded((topic.domain(), topic.local().into())));
         let ((domain, local), record) = self.topics.get(namespace)?.policies.range((from, Bound::Unbounded)).next()?;
         Some((TopicName::new(*domain, namespace.clone(), local).ok()?, record))
+    }
+
+    /// Whether the namespace, or the policies of one of its topics, name another region.
+    pub fn may_replicate(&self, namespace: &NamespaceName) -> bool {
+        let has_other = |regions: &BTreeSet<RegionName>| regions.iter().any(|region| *region != self.cluster);
+        let mut records = self.topics.get(namespace).into_iter().flat_map(|topics| topics.policies.values());
+        self.namespace(namespace).is_some_and(|policies| has_other(&policies.replication_clusters))
+            || records.any(|record| record.effective().replication_clusters.as_ref().is_some_and(has_other))
     }
 
     /// The effective policies of a topic; `None` if its namespace does not exist.

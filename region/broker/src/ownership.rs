@@ -322,8 +322,10 @@ fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
     };
     // The owner record of a new part may arrive before the directory shows the split.
     let here = |name: &TopicName| core.bundle_of(name).as_ref() == Some(bundle);
-    let topics = core.directory.topics_of(&bundle.0, Domain::Persistent, None, usize::MAX);
-    let wanted: Vec<TopicName> = topics.into_iter().filter(|name| here(name) && forwards(name)).collect();
+    let topics = core.directory.iter_topics(&bundle.0, Domain::Persistent, None);
+    // Most namespaces are not replicated, and each of their bundles would visit all their topics.
+    let topics = core.directory.may_replicate(&bundle.0).then_some(topics);
+    let wanted: Vec<TopicName> = topics.into_iter().flatten().filter(|name| here(name) && forwards(name)).collect();
     let non_persistent = core.directory.topics_of(&bundle.0, Domain::NonPersistent, None, usize::MAX);
     let wanted = wanted.into_iter().chain(non_persistent.into_iter().filter(here)).collect::<Vec<_>>();
     wanted.into_iter().for_each(|name| env.push(OwnershipAction::Load(name)));

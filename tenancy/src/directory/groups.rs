@@ -38,7 +38,7 @@ impl NamespaceTopics {
             functions::CODE,
         ];
         let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic)).chain([crate::service::MQTT_PEERS_TOPIC]);
-        let own = own.filter(|name| self.persistent.contains_key(*name));
+        let own = own.filter(|name| self.persistent.contains_key(name));
         self.persistent.len() + self.non_persistent.len() - own.count() - self.shard_indexes().count()
     }
 }
@@ -46,7 +46,7 @@ impl NamespaceTopics {
 impl Directory {
     /// A number other than 0 that distinguishes a topic, or a partition, from a deleted one of the same name.
     pub fn incarnation(&self, topic: &TopicName) -> Option<u64> {
-        self.topics.get(topic.namespace())?.of(topic.domain()).get(topic.local()).copied()
+        self.topics.get(topic.namespace())?.of(topic.domain()).incarnation(topic.local())
     }
 }
 

@@ -21,7 +21,7 @@ pub struct TopicDigests {
 impl NamespaceTopics {
     /// Adds the records of a name to the digests, or removes them if they are in.
     pub(super) fn toggle_digests(&mut self, topic: &TopicName) {
-        self.digests.incarnations ^= self.of(topic.domain()).get(topic.local()).copied().unwrap_or(0);
+        self.digests.incarnations ^= self.of(topic.domain()).incarnation(topic.local()).unwrap_or(0);
         if self.partitioned.is_empty() && self.policies.is_empty() {
             return;
         }

@@ -25,3 +25,10 @@ pub struct TopicRecord {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
 }
+
+impl TopicRecord {
+    /// Whether a stored record is worth parsing for its properties. Most have none.
+    pub fn may_have_properties(stored: &[u8]) -> bool {
+        stored.array_windows().any(|text| text == b"\"properties\"")
+    }
+}

@@ -6,7 +6,6 @@ use crate::geo_durability::GeoDurability;
 use crate::retention::Retention;
 use crate::service::{Kind, MQTT_PEERS_TOPIC, SHARD_TOPIC_PREFIX, Shard, parse_index};
 use base::{Domain, NamespaceName, TopicName};
-use std::ops::Bound;
 
 /// A namespace has this property while its services are restored. They do not run then, and their topics keep every entry.
 pub const RESTORING_SERVICES: &str = "meridian.restore.services";
@@ -75,8 +74,8 @@ fn index_in(state_topic: &str) -> Option<u8> {
 impl NamespaceTopics {
     /// The indexes of the MQTT shards, other than 0, that have a state topic.
     pub(super) fn shard_indexes(&self) -> impl Iterator<Item = u8> {
-        let from = self.persistent.range::<str, _>((Bound::Included(SHARD_TOPIC_PREFIX), Bound::Unbounded));
-        from.map_while(|(name, _)| name.strip_prefix(SHARD_TOPIC_PREFIX)).filter_map(parse_index)
+        let from = self.persistent.names_from(SHARD_TOPIC_PREFIX);
+        from.map_while(|name| name.strip_prefix(SHARD_TOPIC_PREFIX).map(parse_index)).flatten()
     }
 }
 

@@ -50,9 +50,9 @@ impl NamespaceTopics {
 
     fn index(&self, namespace: &NamespaceName) -> &BTreeSet<(u64, Box<str>)> {
         self.by_name_hash.get_or_init(|| {
-            let plain = self.persistent.keys().map(|local| (Domain::Persistent, local));
-            let all = plain.chain(self.partitioned.keys().map(|(domain, local)| (*domain, local)));
-            let names = all.filter_map(|(domain, local)| TopicName::new(domain, namespace.clone(), local).ok());
+            let plain = self.persistent.names_from("").map(|local| (Domain::Persistent, local));
+            let all = plain.chain(self.partitioned.keys().map(|(domain, local)| (*domain, local.to_string())));
+            let names = all.filter_map(|(domain, local)| TopicName::new(domain, namespace.clone(), &local).ok());
             names.filter(has_id).map(|topic| (name_hash(topic.local()), topic.local().into())).collect()
         })
     }

@@ -5,7 +5,6 @@
 
 use super::{Directory, NamespaceTopics};
 use base::{NamespaceName, TenantName, TopicName};
-use std::ops::Bound;
 
 impl NamespaceTopics {
     fn partitions(&self, topic: &TopicName) -> u32 {
@@ -24,12 +23,14 @@ impl NamespaceTopics {
         let names = self.of(topic.domain());
         let count = self.partitions(topic);
         let itself = usize::from(self.is_declared_partition(topic) && !names.contains_key(topic.local()));
+        if count == 0 {
+            return itself;
+        }
         let prefix = format!("{}-partition-", topic.local());
-        let later = names.range::<str, _>((Bound::Included(prefix.as_str()), Bound::Unbounded));
-        let suffixes = later.map_while(|(name, _)| name.strip_prefix(&prefix).filter(|_| count > 0));
         let is_index =
-            |digits: &&str| digits.parse::<u32>().is_ok_and(|index| index < count && index.to_string() == *digits);
-        itself + count as usize - suffixes.filter(is_index).count()
+            |digits: &str| digits.parse::<u32>().is_ok_and(|index| index < count && index.to_string() == digits);
+        let later = names.names_from(&prefix).map_while(|name| name.strip_prefix(&prefix).map(is_index));
+        itself + count as usize - later.filter(|is_partition| *is_partition).count()
     }
 
     fn quota_count(&self) -> usize {

@@ -100,7 +100,7 @@ fn with_bundle(context: &Context<'_>, call: Call, then: fn(&Context<'_>, &Call, 
 
 fn largest(context: &Context<'_>, namespace: &NamespaceName) -> Option<BundleRange> {
     let directory = context.directory();
-    let topics = DOMAINS.iter().flat_map(|domain| directory.topics_of(namespace, *domain, None, usize::MAX));
+    let topics = DOMAINS.iter().flat_map(|domain| directory.iter_topics(namespace, *domain, None));
     let mut hashes: Vec<u32> = topics.map(|topic| topic_hash(&topic)).collect();
     hashes.sort_unstable();
     let below = |boundary: u32| hashes.partition_point(|hash| *hash < boundary);

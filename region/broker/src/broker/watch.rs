@@ -49,7 +49,8 @@ impl Broker {
         for event in events {
             let before = bundles_at(&event.key, &self.core);
             self.core.record_revision(event.revision);
-            self.core.metadata_memory.apply(&event, self.core.options.node.shard_index() == 0, &self.core.accounts);
+            let is_first_shard = self.core.options.node.shard_index() == 0;
+            self.core.metadata_memory.apply(&event, is_first_shard, &self.core.directory, &self.core.accounts);
             if self.handle_non_directory_record(now, &event) {
                 continue;
             }
@@ -73,12 +74,20 @@ impl Broker {
             let generation = self.core.directory.generation();
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
             revoked.record(&event.key, &permissions, &self.core, &self.sessions);
-            self.core.record_version(&event.key, (!gone).then_some(event.revision));
+            // A start applies millions of topic records, whose keys need not be parsed again.
+            let is_topic = matches!(change, DirectoryChange::Topic(_));
+            if !is_topic {
+                self.core.record_version(&event.key, (!gone).then_some(event.revision));
+            }
             if let DirectoryChange::Cluster(region) = &change {
                 self.cluster_records.handle_change(now.mono, region, (!gone).then_some(event.revision));
             }
-            self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
-            if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
+            if !is_topic {
+                self.policy_sync.handle_change(&event.key, &self.core, &mut self.out);
+            }
+            if let Some(clusters) = &clusters
+                && let Some(key) = Key::parse(&event.key)
+            {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
             // Applying a primary record visits every topic, and a lost standby changes those of all namespaces.

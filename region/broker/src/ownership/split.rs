@@ -88,8 +88,7 @@ impl Bundles {
             SplitStrategy::TopicCount => {
                 let few = || rejected(format!("bundle {} has fewer than two topics: nothing to split", bundle.1));
                 let domains = [Domain::Persistent, Domain::NonPersistent];
-                let known =
-                    domains.iter().flat_map(|domain| core.directory.topics_of(&bundle.0, *domain, None, usize::MAX));
+                let known = domains.iter().flat_map(|domain| core.directory.iter_topics(&bundle.0, *domain, None));
                 vec![bundle.1.median_of(known.map(|topic| topic_hash(&topic))).ok_or_else(few)?]
             }
         };
