@@ -1,4 +1,4 @@
-//! A state that has only its recent changes in memory, and reads all other items from its latest snapshot (ADR 0070).
+//! A state that has only its recent changes in memory, and reads all other items from its latest snapshot (ADR 0071).
 //!
 //! The changes are in layers. Writes go to the newest one; the others are immutable, and shared with the forks of the state. A
 //! fork is written as the next snapshot, which then replaces the old snapshot and the fork's layers.

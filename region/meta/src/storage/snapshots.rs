@@ -1,4 +1,4 @@
-//! The snapshot file: the state machine as of one log entry. The applied state reads its unchanged items from it (ADR 0070).
+//! The snapshot file: the state machine as of one log entry. The applied state reads its unchanged items from it (ADR 0071).
 //!
 //! **Invariants**
 //! - I1  [`SnapshotCoverage`] never exceeds what the renamed file holds.
