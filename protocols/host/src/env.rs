@@ -344,7 +344,14 @@ impl State for HostEnv {
     }
 
     fn update(&mut self, changes: &[Change<'_>]) -> Version {
-        self.state.written = self.state.table.write(changes);
-        self.state.written
+        self.state.update(changes)
+    }
+
+    fn write_page(&mut self, page: u64, bytes: &[u8]) {
+        self.state.write_page(page, bytes, &mut self.topics, &mut self.cx);
+    }
+
+    fn read_page(&mut self, page: u64) {
+        self.state.pages.read(page, &mut self.topics, &mut self.cx);
     }
 }

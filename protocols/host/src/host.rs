@@ -229,8 +229,8 @@ impl Host {
 
     fn charge_tenant(&mut self) {
         let HostEnv { cx, clients, state, unlogged, .. } = &mut self.env;
-        self.memory.set(HOST_BYTES + self.service.memory_bytes() + state.table.memory_bytes() + clients.memory_bytes());
-        self.memory.set_stored(state.table.row_bytes());
+        self.memory.set(HOST_BYTES + self.service.memory_bytes() + state.memory_bytes() + clients.memory_bytes());
+        self.memory.set_stored(state.stored_bytes());
         clients.is_short_of_memory = !cx.config.account.allows(Growth::Traffic);
         let messages = std::mem::take(&mut unlogged.messages);
         let bytes = std::mem::take(&mut unlogged.bytes);

@@ -7,12 +7,12 @@
 //! | `clients` | buffers and backpressure of connections |
 //! | `deliveries`, `roles` | count deliveries, and pace clients to the shared dispatch rates and to their roles' quotas |
 //! | `ownership` | holds the input of clients until this host is confirmed |
-//! | `state` | the state table on its topic |
+//! | `state` | the state table and its pages, on their topic |
 //! | `topics` | routes responses and timers to `writer`, `reader` and `operation` |
 //! | `layout`, `handle`, `call` | a topic's partitions; a producer or consumer at its owner; an admin request |
 //! | `context`, `io` | sessions, request ids, inputs and effects |
 //!
-//! **Tests**  `host/tests.rs`, `state/replay.rs`, `reader/held.rs`, `clients.rs`, `deliveries.rs`; stock clients in `chaos/live/python/services`.
+//! **Tests**  `host/tests.rs`, `state/replay.rs`, `state/snapshots.rs`, `reader/held.rs`, `clients.rs`, `deliveries.rs`; stock clients in `chaos/live/python/services`.
 
 mod call;
 mod clients;

@@ -1,4 +1,4 @@
-//! The service's state table on its topic.
+//! The service's state table and its pages, on their topic.
 //!
 //! A host fences the topic's other producers, appends a marker, and replays the subscription `state` up to it. It keeps reading
 //! its own records, to acknowledge what precedes a snapshot.
@@ -8,8 +8,11 @@
 //! - I2  the log before a snapshot is acknowledged only when every region has the snapshot, because acknowledgements are
 //!   replicated ahead of entries.
 //! - I3  a history that began empty after a failover is merged with that of an earlier term, once that arrives.
+//! - I4  a complete snapshot has a copy of each page that its rows keep, and a page precedes its row.
 
+mod pages;
 mod replay;
+mod snapshots;
 
 use crate::context::Context;
 use crate::operation::Step;
@@ -17,16 +20,22 @@ use crate::topics::TopicTasks;
 use crate::writer::Publish;
 use base::Mono;
 use bytes::Bytes;
-use replay::{Epoch, Header, Replay, first_term};
+use pages::Pages;
+use replay::{Epoch, Header, Record, Replay, first_term};
 use service::{
     ConsumerId, ConsumerSpec, Event, LATE_STATE_KEY, Message, MessageId, Mode, Received, Service, Start, Ticket,
+    page_of_key,
 };
+use snapshots::Snapshots;
 use std::collections::VecDeque;
 use std::time::Duration;
 use table::{Change, ENTRY_BYTES, SNAPSHOT_BYTES_MIN, Table, Version};
 
 /// While more than this is not durable, no input of clients is processed.
 const PENDING_BYTES_MAX: usize = 32 << 20;
+/// A snapshot reads this many pages at a time, and no further one while it has this much to read and write.
+const COPIES_MAX: usize = 32;
+const COPY_BYTES_MAX: usize = 4 << 20;
 /// The records of a lost primary count as complete after a pause of this length.
 const LATE_RECORDS_PAUSE: Duration = Duration::from_secs(2);
 
@@ -51,6 +60,7 @@ struct Trim {
 
 pub(crate) struct StateLog {
     pub table: Table,
+    pub pages: Pages,
     /// The last version that was written, and the last that was reported durable.
     pub written: Version,
     pub durable: Version,
@@ -63,7 +73,12 @@ pub(crate) struct StateLog {
     new_epoch: Option<Ticket>,
     pending: VecDeque<PendingRecord>,
     pending_bytes: usize,
+    snapshots: Snapshots,
     trim: Trim,
+}
+
+fn piece_bytes(cx: &Context) -> usize {
+    (cx.config.message_bytes_max as usize / 2).clamp(1, 2 * ENTRY_BYTES)
 }
 
 fn settings_hash(cx: &Context) -> u32 {
@@ -88,6 +103,7 @@ impl StateLog {
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic };
         Self {
             table: Table::new(SNAPSHOT_BYTES_MIN),
+            pages: Pages::default(),
             written: Version::default(),
             durable: Version::default(),
             restart_at: None,
@@ -97,12 +113,40 @@ impl StateLog {
             new_epoch: None,
             pending: VecDeque::new(),
             pending_bytes: 0,
+            snapshots: Snapshots::default(),
             trim: Trim::default(),
         }
     }
 
     pub(crate) fn is_congested(&self) -> bool {
         self.pending_bytes > PENDING_BYTES_MAX
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.table.memory_bytes() + self.pages.memory_bytes()
+    }
+
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.table.row_bytes() + self.pages.weight()
+    }
+
+    pub(crate) fn update(&mut self, changes: &[Change<'_>]) -> Version {
+        for change in changes {
+            if let Change::Remove(key) = change
+                && let Some(page) = page_of_key(key)
+            {
+                self.pages.remove(page);
+            }
+        }
+        self.written = self.table.write(changes);
+        self.written
+    }
+
+    pub(crate) fn write_page(&mut self, page: u64, bytes: &[u8], topics: &mut TopicTasks, cx: &mut Context) {
+        self.pages.on_written(page, bytes.len());
+        for record in self.header.encode_page(page, bytes, piece_bytes(cx)) {
+            self.append(record, None, topics, cx);
+        }
     }
 
     /// Returns the event for the service: this one, unless it concerns the state. An error stops the host.
@@ -120,6 +164,11 @@ impl StateLog {
             }
             Event::ConsumerFailed(id, error) if id == self.consumer => return Err(error.text),
             Event::Message(id, record) if id == self.consumer => return self.read(&record, service, topics, cx),
+            Event::ConsumerFailed(id, error) if self.pages.read_by(id).is_some() => return Err(error.text),
+            Event::Message(id, record) => match self.pages.read_by(id) {
+                Some(page) => self.pages.on_message(page, &record, topics, cx)?,
+                None => return Ok(Some(Event::Message(id, record))),
+            },
             Event::Done(ticket, outcome) => {
                 if self.pending.binary_search_by_key(&ticket, |record| record.ticket).is_ok() {
                     return outcome.map(|()| self.confirm()).map_err(|error| error.text);
@@ -158,6 +207,11 @@ impl StateLog {
             replay.finish(cx.config.replication.term(), |lost, current| service.merge_state(lost, current));
         self.trim.skips_snapshot = first_term(&table).is_some();
         self.table = table;
+        self.pages.remove_unused(&self.table);
+        if self.snapshots.has_page_records && self.pages.weight() == 0 {
+            // Earlier versions can read the topic again once it is trimmed.
+            self.restart_snapshot();
+        }
         if is_all_late && loaded.is_some() && cx.config.metadata.shard.index > 0 {
             self.table.write(&[Change::Put(LATE_STATE_KEY, &[])]);
         }
@@ -171,10 +225,10 @@ impl StateLog {
         record: &Received,
         service: &dyn Service,
         topics: &mut TopicTasks,
-        cx: &Context,
+        cx: &mut Context,
     ) -> Result<Option<Event>, String> {
         let previous = self.trim.previous.replace(record.id);
-        let topic = &cx.state_topic;
+        self.pages.count_record();
         if let Some((replay, offset)) = self.replay.as_mut().zip(record.offset) {
             replay.observe(offset, record.is_replicated, record.message.payload.is_empty());
         }
@@ -183,11 +237,18 @@ impl StateLog {
             self.load(*replay, service, topics, cx);
             return Ok(Some(Event::Started));
         }
-        let corrupt = |error| format!("topic {}: {error}", cx.full_name(topic));
-        let (header, piece) = Header::decode(&record.message.payload).map_err(corrupt)?;
+        let corrupt = |error| format!("topic {}: {error}", cx.full_name(&cx.state_topic));
+        let Record { header, entry, page } = Record::decode(&record.message.payload).map_err(corrupt)?;
+        self.snapshots.count_record(pages::weight(record.message.payload.len()), page.is_some());
+        if let Some((piece, bytes)) = page.filter(|_| record.is_own || self.replay.is_some()) {
+            self.pages.observe(record.id.position, header.run, piece, bytes.len(), self.replay.is_some());
+        }
         if let Some(replay) = &mut self.replay {
             replay.has_timely_records |= !is_late(record, cx);
-            return replay.apply(header, piece).map(|()| None).map_err(corrupt);
+            return replay.apply(header, entry).map(|()| None).map_err(corrupt);
+        }
+        if let Some((piece, _)) = page {
+            self.pages.start_scan(piece.page, topics, cx);
         }
         if !record.is_own && header.epoch.term() < first_term(&self.table) {
             self.trim.before_snapshot = None;
@@ -235,16 +296,54 @@ impl StateLog {
             let counter = counter.saturating_add(1);
             self.header.epoch = Epoch { primary, counter, settings: settings_hash(cx) };
             self.new_epoch = Some(topics.next_ticket());
-            self.table.restart_snapshot();
+            self.restart_snapshot();
             // Admin responses now wait for the snapshot, and a switchover waits for one of them.
             self.written = self.table.write(&[]);
         }
     }
 
+    fn restart_snapshot(&mut self) {
+        self.snapshots.request();
+        self.table.restart_snapshot();
+    }
+
+    /// Continues the copies of the current snapshot (I4).
+    fn copy_pages(&mut self, topics: &mut TopicTasks, cx: &mut Context) {
+        for (page, bytes) in self.pages.take_copies() {
+            self.write_page(page, &bytes, topics, cx);
+        }
+        loop {
+            let (count, bytes) = self.pages.copying();
+            if count >= COPIES_MAX || bytes + self.pending_bytes >= COPY_BYTES_MAX {
+                return;
+            }
+            match self.snapshots.pop_uncopied() {
+                Some(page) => self.pages.copy(page, topics, cx),
+                None if count == 0 => return self.snapshots.on_copies_written(),
+                None => return,
+            }
+        }
+    }
+
     pub(crate) fn flush(&mut self, topics: &mut TopicTasks, cx: &mut Context) {
-        let piece_bytes = (cx.config.message_bytes_max as usize / 2).clamp(1, 2 * ENTRY_BYTES);
-        while let Some(entry) = self.table.take_entry() {
-            let mut records = self.header.encode(&entry, piece_bytes).into_iter();
+        if self.replay.is_none() && !cx.is_stopping && self.snapshots.is_due(self.stored_bytes()) {
+            self.restart_snapshot();
+        }
+        self.write_entries(None, topics, cx);
+        if !cx.is_stopping {
+            self.copy_pages(topics, cx);
+        }
+        if self.snapshots.take_finished() {
+            let end = self.table.write(&[]);
+            self.write_entries(Some(end), topics, cx);
+        }
+    }
+
+    fn write_entries(&mut self, snapshot_end: Option<Version>, topics: &mut TopicTasks, cx: &mut Context) {
+        while let Some(mut entry) = self.table.take_entry() {
+            self.snapshots.adapt(&mut entry, self.pages.weight() > 0, || self.pages.ids());
+            entry.ends_snapshot |= snapshot_end == Some(entry.version);
+            let mut records = self.header.encode(&entry, piece_bytes(cx)).into_iter();
             while let Some(record) = records.next() {
                 self.append(record, (records.len() == 0).then_some((entry.version, entry.ends_snapshot)), topics, cx);
             }

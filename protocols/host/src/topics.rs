@@ -6,8 +6,8 @@ use crate::operation::{Operation, Step};
 use crate::reader::{Reader, Scan};
 use crate::writer::{Publish, Writer};
 use api::event::ClientEvent;
-use base::Mono;
 use base::timers::Timers;
+use base::{Mono, Position};
 use service::{ConsumerId, ConsumerSpec, Error, Event, ScanStart, Ticket, queue_names};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -111,6 +111,11 @@ impl TopicTasks {
     pub(crate) fn scan(&mut self, of: ConsumerId, start: ScanStart, cx: &Context) -> Option<ConsumerId> {
         let (log, backlog) = self.with_reader(of, cx, |reader| reader.only_backlog())??;
         Some(ConsumerId(self.start(cx, |id| Task::Scan(Scan::new(ConsumerId(id), log, backlog, start)))))
+    }
+
+    /// Reads a number of entries of a log without partitions.
+    pub(crate) fn read_range(&mut self, log: &str, first: Position, entries: u64, cx: &Context) -> ConsumerId {
+        ConsumerId(self.start(cx, |id| Task::Scan(Scan::of_range(ConsumerId(id), log.to_owned(), first, entries))))
     }
 
     pub(crate) fn set_reading(&mut self, id: ConsumerId, is_reading: bool, cx: &Context) {

@@ -4,6 +4,7 @@
 
 use crate::connections::Connection;
 use crate::failure::{Code, Failure};
+use crate::holders::Queue;
 use crate::limits::Budget;
 use crate::mapping::Publication;
 use crate::namespace::Namespace;
@@ -117,9 +118,9 @@ fn describe_session(ns: &Namespace, id: u64, session: &Session) -> Value {
         "keepAliveSeconds": record.keep_alive_s,
         "disconnectedAtMs": record.disconnected_at_ms,
         "subscriptionCount": session.subscriptions,
-        "queuedMessages": queue.map_or(0, |queue| queue.waiting.len()),
+        "queuedMessages": queue.map_or(0, Queue::waiting_count),
         "queuedBytes": queue.map_or(0, |queue| queue.bytes),
-        "inFlight": session.window.len(),
+        "inFlight": session.window.len() + queue.map_or(0, |queue| queue.paged.taken),
         "dropped": queue.map_or(0, |queue| queue.dropped),
     })
 }
@@ -131,7 +132,7 @@ fn describe_group(ns: &Namespace, subscription: &Subscription) -> Option<Value> 
     Some(json!({
         "members": group.members,
         "connected": group.connected.len(),
-        "queuedMessages": queue.map_or(0, |queue| queue.waiting.len()),
+        "queuedMessages": queue.map_or(0, Queue::waiting_count),
         "dropped": queue.map_or(0, |queue| queue.dropped),
     }))
 }
@@ -190,6 +191,9 @@ fn explain_session(
         } else if !session.window.has_room(connection.receive_max) {
             let count = session.window.len();
             sentences.push(format!("The client must acknowledge its messages in flight ({count}) to get more."));
+        }
+        if ns.queues.queue(id).is_some_and(|queue| queue.blocking_run().is_some()) {
+            sentences.push("Its next messages are on disk. Sessions take turns to read theirs.".to_owned());
         }
         let denied = subscriptions.iter().filter(|own| !connection.identity.allows(Action::Consume, own.filter()));
         sentences

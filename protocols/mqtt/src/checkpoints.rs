@@ -85,7 +85,7 @@ impl Checkpoints {
         self.due_at.filter(|_| self.in_flight.is_none())
     }
 
-    /// Requires that no message is partly routed.
+    /// Requires that no message is partly routed. Returns whether it has written a checkpoint.
     pub(crate) fn advance(
         &mut self,
         queues: &mut Queues,
@@ -93,7 +93,7 @@ impl Checkpoints {
         sessions: &mut Sessions,
         log: &mut Log,
         env: &mut dyn Env,
-    ) {
+    ) -> bool {
         let now = env.now().mono;
         if receipts.needs_checkpoint() {
             self.request();
@@ -105,11 +105,11 @@ impl Checkpoints {
             self.schedule(now);
         }
         if self.next_deadline().is_none_or(|at| at > now) {
-            return;
+            return false;
         }
         self.is_writing = !queues.save(&mut Budget::slice(), env);
         if self.is_writing {
-            return;
+            return false;
         }
         let region = env.region().to_owned();
         let positions = log.positions.clone();
@@ -123,5 +123,6 @@ impl Checkpoints {
         self.in_flight = Some((env.update(&changes), now));
         self.due_at = None;
         log.on_checkpoint_written();
+        true
     }
 }

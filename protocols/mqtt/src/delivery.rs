@@ -10,7 +10,7 @@ use crate::namespace::Namespace;
 use crate::queues::{Body, Entry, Options};
 use crate::sessions::Discards;
 use crate::window::Flight;
-use crate::{lending, mapping};
+use crate::{lending, mapping, paging};
 use service::{Action, ClientId, Env};
 
 /// A longer topic name gets no alias, which bounds the memory of a connection.
@@ -34,6 +34,10 @@ pub(crate) fn deliver(ns: &mut Namespace, client: ClientId, budget: &mut Budget,
     let Some(&Connection { session: Some(id), receive_max, is_bridge, .. }) = ns.connections.get(client) else {
         return;
     };
+    if ns.has_paged_window(id) {
+        paging::request_run(ns, id);
+        return;
+    }
     while send_next(ns, client, id, budget, env)
         .or_else(|| fill_window(ns, id, receive_max, is_bridge, budget, env))
         .is_some()
@@ -83,8 +87,11 @@ fn fill_window(
         let entry = ns.queues.push_taken(Entry { holder: id, body, options, slot: None, is_durable });
         ns.queues.release_body(body);
         entry
+    } else if let Some(entry) = ns.queues.take(id) {
+        entry
     } else {
-        ns.queues.take(id)?
+        paging::request_run(ns, id);
+        return None;
     };
     budget.spend(1);
     let session = ns.sessions.get_mut(id)?;
@@ -109,6 +116,9 @@ pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env)
         && let Some(group) = ns.groups.pop_ready()
     {
         budget.spend(2);
+        if ns.groups.get(group).is_some_and(|own| !own.available.is_empty()) && paging::request_run(ns, group) {
+            continue;
+        }
         let Some(member) = ns.queues.front(group).and_then(|_| ns.groups.choose(group)) else { continue };
         let member = member_for_large_message(ns, group, member).unwrap_or(member);
         if !ns.groups.get(group).is_some_and(|group| group.available.contains(&member)) {
@@ -141,6 +151,9 @@ fn member_for_large_message(ns: &Namespace, group: u64, chosen: u64) -> Option<u
 
 /// `None` if the member cannot take a message.
 fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &dyn Env) -> Option<()> {
+    if ns.has_paged_window(member) {
+        return None;
+    }
     let Some(session) = ns.sessions.get_mut(member) else { return lending::lend(ns, group, member) };
     let client = session.client?;
     let subscription = session.shared.get(&group)?;
@@ -276,6 +289,7 @@ pub(crate) fn on_ack(ns: &mut Namespace, id: u64, packet_id: u16, ack: Ack) {
 
 pub(crate) fn on_pubrec(ns: &mut Namespace, client: ClientId, id: u64, packet_id: u16) {
     let after = ns.commit(id);
+    let has_paged_window = ns.has_paged_window(id);
     let (Some(connection), Some(session)) = (ns.connections.get_mut(client), ns.sessions.get_mut(id)) else { return };
     if let Some(flight) = session.window.sent(packet_id).filter(|flight| flight.options.qos == 2) {
         flight.slot.is_released = true;
@@ -283,7 +297,7 @@ pub(crate) fn on_pubrec(ns: &mut Namespace, client: ClientId, id: u64, packet_id
         if let After::Checkpoint(checkpoint) = after {
             flight.checkpoint = checkpoint;
         }
-    } else if session.window.contains(packet_id) {
+    } else if has_paged_window || session.window.contains(packet_id) {
         // The PUBLISH is about to be sent again, and would count as a new message after a PUBREL.
         return;
     }

@@ -1,5 +1,6 @@
 //! The admin route `lag`: how far sessions and shared groups are behind, for the view of all groups (`admin::groups`).
 
+use crate::holders::Queue;
 use crate::namespace::Namespace;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -35,7 +36,7 @@ pub(crate) fn list(ns: &Namespace, limit: usize, with_idle: bool) -> Value {
 }
 
 fn length(ns: &Namespace, holder: u64) -> usize {
-    ns.queues.queue(holder).map_or(0, |queue| queue.waiting.len() + queue.taken.len())
+    ns.queues.queue(holder).map_or(0, |queue| queue.waiting_count() + queue.taken_count())
 }
 
 fn describe(ns: &Namespace, holder: u64) -> Option<Value> {
@@ -50,7 +51,7 @@ fn describe(ns: &Namespace, holder: u64) -> Option<Value> {
         "state": if consumers > 0 { "connected" } else { "offline" },
         "consumers": consumers,
         "lag": length(ns, holder),
-        "unacked": ns.queues.queue(holder).map_or(0, |queue| queue.taken.len()),
+        "unacked": ns.queues.queue(holder).map_or(0, Queue::taken_count),
         "sinceMs": ns.queues.oldest_publish_time_ms(holder),
     }))
 }

@@ -2,13 +2,14 @@
 //!
 //! Every message goes to one topic, the *log*, with its MQTT topic name as the key. The service reads the log, matches each
 //! message against the subscriptions, and queues it in memory for sessions and shared groups. A *checkpoint* stores what is still
-//! unacknowledged together with the position in the log, and a restart reads the log again from there.
+//! unacknowledged together with the position in the log, and a restart reads the log again from there. The queues of offline holders
+//! then move from memory to *pages* of the state (`paging`).
 //!
 //! | Layer | Modules |
 //! |---|---|
 //! | packets and messages | `decode`, `encode`, `failure`, `handshake`, `mapping`, `topic`, `access` |
-//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `holders`, `retained`, `name_index`, `scans`, `deletions`, `wills`, `late_wills`, `presences`, `receipts`, `log`, `bookmarks`, `barrier`, `checkpoints`, `congestion`, `system` |
-//! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics`, `losses` |
+//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `holders`, `pages`, `page_reads`, `retained`, `name_index`, `scans`, `deletions`, `wills`, `late_wills`, `presences`, `receipts`, `log`, `bookmarks`, `barrier`, `checkpoints`, `congestion`, `system` |
+//! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `paging`, `disconnect`, `admin`, `metrics`, `losses` |
 //! | the same for several shards (ADR 0052) | components: `peers`, `loans`, `sequences`; procedures: `shards`, `split`, `lending`, `borrowing` |
 //!
 //! **Out of scope**  Sockets, authentication and the storage of the state (`service`).
@@ -45,6 +46,9 @@ mod merge;
 mod metrics;
 mod name_index;
 mod namespace;
+mod page_reads;
+mod pages;
+mod paging;
 mod peers;
 mod presences;
 mod publish;

@@ -28,6 +28,10 @@ pub(crate) const SESSION_GROUPS_MAX: usize = 1000;
 pub(crate) const NAMESPACE_OFFLINE_QUEUE_BYTES_MAX: usize = 256 << 20;
 /// Leaves room for the others when all offline sessions reconnect with full queues.
 pub(crate) const NAMESPACE_CONNECTED_QUEUE_BYTES_MAX: usize = 320 << 20;
+/// Beyond this, offline queues stay in memory. Pages can repeat a message that many queues share, so this exceeds their limits.
+pub(crate) const NAMESPACE_PAGE_BYTES_MAX: usize = 1 << 30;
+/// A page of waiting messages is larger only if it has a single one.
+pub(crate) const PAGE_BYTES_MAX: usize = 256 << 10;
 pub(crate) const NAMESPACE_RETAINED_BYTES_MAX: usize = 256 << 20;
 /// The index of their topic names.
 pub(crate) const NAMESPACE_INDEX_BYTES_MAX: usize = 256 << 20;

@@ -39,7 +39,7 @@ struct Taken {
     id: MessageId,
     /// Its entries have the ids from this one up to that of the next message.
     first_entry: u64,
-    /// It has a receipt or is retained.
+    /// It has a receipt or is retained, or entries may be in a page from here on.
     changes_state: bool,
 }
 
@@ -251,6 +251,13 @@ impl Log {
     pub(crate) fn keep_last(&mut self) {
         if let Some(last) = self.taken.last_mut() {
             last.changes_state = true;
+        }
+    }
+
+    /// Keeps all messages that no durable checkpoint covers yet in the log until one does.
+    pub(crate) fn keep_unsaved(&mut self) {
+        if let Some(first) = self.taken.first_mut() {
+            first.changes_state = true;
         }
     }
 

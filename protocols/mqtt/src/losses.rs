@@ -6,12 +6,13 @@ use service::Env;
 use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(10);
-const CAUSES: usize = 6;
+const CAUSES: usize = 7;
 
 /// The total of each cause, with what happened and the remedy.
 fn totals(ns: &Namespace) -> [(u64, &'static str); CAUSES] {
     [
         (ns.queues.dropped, "were dropped at a limit of queued bytes; delete abandoned sessions, or read faster"),
+        (ns.queues.lost, "of offline sessions were in a part of the state topic that was given up as lost"),
         (ns.retained.dropped, "were not retained at the limit of retained messages; delete some"),
         (ns.counters.too_large, "exceeded the Maximum Packet Size of a subscriber; raise it, or send smaller ones"),
         (ns.counters.skipped, "of other protocols were skipped; use an MQTT topic name as the key, and at most 30 MiB"),

@@ -9,7 +9,7 @@ use crate::recovery::Recovery;
 use crate::routing::Router;
 use crate::shards::Shards;
 use crate::split::{self, Split};
-use crate::{admin, connect, delivery, disconnect, input, merge, metrics, publish};
+use crate::{admin, connect, delivery, disconnect, input, merge, metrics, paging, publish};
 use base::{Mono, Now, earliest};
 use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service, StopReason, Table};
 use std::time::Duration;
@@ -139,14 +139,27 @@ impl Machine {
 
     fn advance_checkpoint(&mut self, env: &mut dyn Env) {
         let ns = &mut self.ns;
-        if self.split.is_none() && self.recovery.is_none() && self.router.is_between_messages() {
-            ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.sessions, &mut ns.log, env);
+        if self.split.is_some() || self.recovery.is_some() || !self.router.is_between_messages() {
+            return;
+        }
+        let pages_out = paging::is_due(ns);
+        if pages_out {
+            ns.checkpoints.request();
+        }
+        let is_written = ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.sessions, &mut ns.log, env);
+        if is_written && pages_out {
+            paging::page_out(ns, &mut Budget::slice(), env);
         }
     }
 
     fn find_deadline(&self, Now { mono: now, wall_ms }: Now) -> Option<Mono> {
         let ns = &self.ns;
-        let expiries_ms = [ns.queues.next_trim_ms(), ns.retained.next_expiry_ms(), ns.presences.next_expiry_ms()];
+        let expiries_ms = [
+            ns.queues.next_trim_ms(),
+            paging::next_repack_ms(ns),
+            ns.retained.next_expiry_ms(),
+            ns.presences.next_expiry_ms(),
+        ];
         let expiry_ms = expiries_ms.into_iter().flatten().min();
         let has_work = self.router.has_work(ns, now)
             || ns.connections.has_ready()
@@ -162,6 +175,7 @@ impl Machine {
             ns.sessions.timers.next().filter(|_| ns.log.is_subscribed),
             ns.wills.next_deadline().filter(|_| ns.log.is_subscribed),
             expiry_ms.map(|at| now + Duration::from_millis(at.saturating_sub(wall_ms)).min(EXPIRY_WAIT_MAX)),
+            paging::next_deadline(ns, now),
             self.losses.next_deadline(ns),
             self.shards.next_deadline(ns),
             ns.system.due_at,
@@ -222,6 +236,8 @@ impl Service for Machine {
                 let waiters = ns.checkpoints.on_durable(version, &mut ns.log, env.now().mono);
                 waiters.into_iter().for_each(|client| ns.connections.wake(client));
             }
+            Event::Page(..) if self.split.is_some() => {}
+            Event::Page(page, bytes) => ns.page_reads.on_page(page, bytes),
             Event::Done(ticket, result) => match ns.log.on_done(ticket) {
                 Some(Sender::Client(client)) => publish::on_done(ns, client, ticket, result, env),
                 Some(Sender::Will(will)) => ns.wills.on_done(will, result, env),
@@ -245,6 +261,7 @@ impl Service for Machine {
             self.deadline = Some(env.now().mono);
             return;
         }
+        paging::review(&mut self.ns, env);
         // A checkpoint of several slices runs alone, so that it ends.
         let was_writing = self.ns.checkpoints.is_writing;
         if !was_writing {
@@ -254,9 +271,11 @@ impl Service for Machine {
             self.advance_barrier(env);
             self.shards.receive(&mut self.ns, env);
             publish::complete(&mut self.ns, &mut Budget::slice());
+            paging::page_in(&mut self.ns, &mut Budget::slice(), env);
             delivery::distribute(&mut self.ns, &mut Budget::slice(), env);
             self.serve_connections(env);
             self.ns.queues.trim(env.now().wall_ms, &mut Budget::slice());
+            paging::start_reads(&mut self.ns, env);
             if !self.ns.receipts.needs_checkpoint() {
                 disconnect::purge_sessions(&mut self.ns, &mut Budget::slice(), env);
             }

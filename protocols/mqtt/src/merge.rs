@@ -3,6 +3,7 @@
 //! Wills and receipts are left out. `recovery` then removes the rows of sessions that were not added.
 
 use crate::checkpoints::{self, Checkpoint};
+use crate::pages::Run;
 use crate::queues::Entry;
 use crate::rows::{self, Table};
 use crate::sessions::Record;
@@ -80,6 +81,14 @@ fn merge_queues(lost: &State, current: &mut State, group_ids: &BTreeMap<u64, u64
     }
     for (key, value) in rows_of(lost, Table::Bodies) {
         current.write(&[Change::Put(&shifted_key(Table::Bodies, key), value)]);
+    }
+    for (key, run) in decoded::<Run>(lost, Table::Runs) {
+        let holder = group_ids.get(&run.holder).copied().unwrap_or(run.holder);
+        let run = Run { holder, first: shifted(run.first), id_shift: shifted(run.id_shift), ..run };
+        current.write(&[Change::Put(key, &rows::encode(&run))]);
+    }
+    for (key, value) in rows_of(lost, Table::Pages) {
+        current.write(&[Change::Put(key, value)]);
     }
     let next_id = shifted(checkpoint(lost).next_id);
     current.write(&[Change::Put(checkpoints::KEY, &rows::encode(&Checkpoint { next_id, ..own }))]);

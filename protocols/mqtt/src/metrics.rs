@@ -38,6 +38,12 @@ fn gauges(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
             "Size of the messages queued for offline sessions.",
             queues.offline_bytes(),
         ),
+        (
+            "pagedBytes",
+            "meridian_mqtt_paged_bytes",
+            "Size of the queued messages that wait on disk.",
+            ns.queues.pages.bytes,
+        ),
         ("retainedMessages", "meridian_mqtt_retained_messages", "Retained messages.", ns.retained.count),
         ("retainedBytes", "meridian_mqtt_retained_bytes", "Size of the retained messages.", ns.retained.bytes),
         ("bufferBytes", "meridian_mqtt_buffer_bytes", "Size of unprocessed input.", ns.connections.buffer_bytes()),

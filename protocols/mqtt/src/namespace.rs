@@ -7,6 +7,7 @@ use crate::connections::{After, Connections};
 use crate::groups::Groups;
 use crate::loans::{Borrower, LENDER, Lender};
 use crate::log::Log;
+use crate::page_reads::PageReads;
 use crate::peers::Peers;
 use crate::peers::messages::{Figures, Notice};
 use crate::presences::Presences;
@@ -50,6 +51,9 @@ pub(crate) struct Namespace {
     pub(crate) subscriptions: Subscriptions,
     pub(crate) groups: Groups,
     pub(crate) queues: Queues,
+    /// Offline queues are paged out beyond this. `None` while no page may be written.
+    pub(crate) pageable_bytes_max: Option<usize>,
+    pub(crate) page_reads: PageReads,
     pub(crate) retained: Retained,
     pub(crate) wills: Wills,
     pub(crate) presences: Presences,
@@ -117,7 +121,12 @@ impl Namespace {
 
     /// The messages that are queued or in flight. A lent one counts in the lender.
     pub(crate) fn queued(&self) -> usize {
-        self.queues.len() - self.queues.watched.len()
+        self.queues.len() + self.queues.pages.entries - self.queues.watched.len()
+    }
+
+    /// Whether a session's messages in flight are in a page, so that it must get no other message yet.
+    pub(crate) fn has_paged_window(&self, session: u64) -> bool {
+        !self.queues.pages.is_empty() && self.queues.queue(session).is_some_and(|queue| queue.paged.window.is_some())
     }
 
     pub(crate) fn is_persistent(&self, session: u64) -> bool {
@@ -142,11 +151,13 @@ impl Namespace {
     /// Without the rows, which hold the wills and the retained messages.
     pub(crate) fn memory_bytes(&self) -> usize {
         let sessions = self.sessions.bytes() + self.subscriptions.bytes() + self.groups.len() * GROUP_BYTES;
-        let queues = self.queues.holders.bytes() + self.queues.len() * ENTRY_BYTES + self.receipts.memory_bytes();
+        let queues =
+            self.queues.holders.memory_bytes() + self.queues.len() * ENTRY_BYTES + self.receipts.memory_bytes();
+        let pages = self.queues.pages.memory_bytes() + self.page_reads.bytes();
         let buffers = self.connections.buffer_bytes() + self.log.inbox_bytes + self.system.queue_bytes;
         let shards = self.peers.memory_bytes() + self.lender.memory_bytes() + self.borrower.memory_bytes();
         let wills = self.wills.memory_bytes() + self.presences.bytes;
-        sessions + queues + self.retained.memory_bytes() + wills + buffers + shards
+        sessions + queues + pages + self.retained.memory_bytes() + wills + buffers + shards
     }
 
     pub(crate) fn session_bytes(&self) -> usize {

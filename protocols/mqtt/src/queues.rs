@@ -3,11 +3,15 @@
 //! A message has one body, and an entry for each holder. Both take their ids from one counter. They reach the state only if they
 //! still exist at a checkpoint, so a subscriber that keeps up causes almost no writes.
 
-use crate::holders::{Holders, Queue};
-use crate::limits::{Budget, QUEUE_BYTES_MAX};
+mod runs;
+
+use crate::holders::{Holders, Oldest, Queue};
+use crate::limits::Budget;
 use crate::mapping::Publication;
+use crate::pages::Pages;
 use crate::rows::{self, Table};
 use base::FixedMap;
+pub(crate) use runs::PageContent;
 use serde::{Deserialize, Serialize};
 use service::Env;
 use std::collections::{BTreeMap, BTreeSet, VecDeque, hash_map};
@@ -43,7 +47,7 @@ pub(crate) struct Options {
 }
 
 /// A stored row.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) holder: u64,
     pub(crate) body: u64,
@@ -87,11 +91,20 @@ impl Body {
     fn bytes(&self) -> usize {
         OVERHEAD_BYTES + self.publication.size()
     }
+
+    /// Writes its row, unless that exists.
+    fn store(&mut self, id: u64, budget: &mut Budget, env: &mut dyn Env) {
+        if !std::mem::replace(&mut self.is_stored, true) {
+            let row = (&self.publication, self.publish_time_ms);
+            budget.spend_on_bytes(rows::put(&Table::Bodies.key(id), &row, env));
+        }
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct Queues {
     pub(crate) holders: Holders,
+    pub(crate) pages: Pages,
     entries: BTreeMap<u64, Entry>,
     bodies: FixedMap<u64, Box<Body>>,
     retained_bodies: BTreeMap<Revision, u64>,
@@ -110,6 +123,8 @@ pub(crate) struct Queues {
     /// The holder of the last entry that was dropped.
     pub(crate) last_dropped_from: u64,
     pub(crate) expired: u64,
+    /// Entries whose pages an operator has given up as lost.
+    pub(crate) lost: u64,
     /// Borrowed entries, and the loans of those that have been removed, with whether a limit has dropped each.
     pub(crate) watched: BTreeMap<u64, LoanId>,
     pub(crate) removed: Vec<(LoanId, bool)>,
@@ -129,6 +144,7 @@ impl Queues {
         self.next_id - 1
     }
 
+    /// The entries in memory.
     pub(crate) fn len(&self) -> usize {
         self.entries.len()
     }
@@ -137,15 +153,18 @@ impl Queues {
         self.holders.get(holder)
     }
 
+    /// The first waiting entry, which may be in a page.
     pub(crate) fn front(&self, holder: u64) -> Option<u64> {
-        self.queue(holder)?.waiting.first().copied()
+        self.queue(holder)?.first_waiting()
     }
 
     /// The publish time of a holder's oldest message.
     pub(crate) fn oldest_publish_time_ms(&self, holder: u64) -> Option<u64> {
         let queue = self.queue(holder)?;
         let firsts = queue.taken.first().into_iter().chain(queue.waiting.first());
-        firsts.filter_map(|id| self.bodies.get(&self.entries.get(id)?.body)?.publish_time_ms).min()
+        let in_memory = firsts.filter_map(|id| self.bodies.get(&self.entries.get(id)?.body)?.publish_time_ms);
+        let runs = queue.paged.window.iter().chain(queue.paged.runs.values().next());
+        in_memory.chain(runs.filter_map(|run| self.pages.run(*run)?.oldest_publish_time_ms)).min()
     }
 
     pub(crate) fn get(&self, id: u64) -> Option<(&Entry, &Body)> {
@@ -204,7 +223,7 @@ impl Queues {
         let id = self.new_id();
         let holder = entry.holder;
         self.insert(id, entry, false);
-        while self.queue(holder).is_some_and(|queue| queue.bytes > QUEUE_BYTES_MAX) && self.drop_oldest(holder) {
+        while self.queue(holder).is_some_and(Queue::is_over_limit) && self.drop_oldest(holder) {
             budget.spend(1);
         }
     }
@@ -267,8 +286,11 @@ impl Queues {
         if let Some(at) = body.publication.expires_at_ms {
             self.by_expiry.remove(&(at, id));
         }
+        let bytes = entry.bytes() + body.bytes();
+        if self.holders.loaded_bytes > 0 {
+            self.holders.discount_loaded(entry.holder, bytes);
+        }
         if let Some(queue) = self.holders.get_mut(entry.holder) {
-            let bytes = entry.bytes() + body.bytes();
             queue.taken.remove(&id);
             queue.bytes -= bytes;
             queue.completed_bytes += if is_delivered { bytes as u64 } else { 0 };
@@ -284,9 +306,9 @@ impl Queues {
         Some(entry)
     }
 
-    /// Marks the first waiting entry as being in a window.
+    /// Marks the first waiting entry as being in a window, unless a run must be read first.
     pub(crate) fn take(&mut self, holder: u64) -> Option<u64> {
-        let queue = self.holders.get_mut(holder)?;
+        let queue = self.holders.get_mut(holder).filter(|queue| queue.blocking_run().is_none())?;
         let id = queue.waiting.pop_first()?;
         queue.taken.insert(id);
         Some(id)
@@ -348,29 +370,41 @@ impl Queues {
         self.release_body(entry.body);
     }
 
-    pub(crate) fn count_drop(&mut self, holder: u64) {
-        self.dropped += 1;
+    pub(crate) fn count_drops(&mut self, holder: u64, count: u64) {
+        self.dropped += count;
         self.last_dropped_from = holder;
         if let Some(queue) = self.holders.get_mut(holder) {
-            queue.dropped += 1;
+            queue.dropped += count;
         }
     }
 
     fn drop_oldest(&mut self, holder: u64) -> bool {
-        let Some(id) = self.holders.get_mut(holder).and_then(Queue::pop_oldest) else { return false };
-        self.removed.extend(self.watched.remove(&id).map(|loan| (loan, true)));
-        self.remove(id, false);
-        self.count_drop(holder);
+        let count = match self.holders.get_mut(holder).and_then(Queue::pop_oldest) {
+            Some(Oldest::Entry(id)) => {
+                self.removed.extend(self.watched.remove(&id).map(|loan| (loan, true)));
+                self.remove(id, false);
+                1
+            }
+            Some(Oldest::Run(id)) => self.discard_run(id),
+            None => return false,
+        };
+        self.count_drops(holder, count);
         true
+    }
+
+    fn count_expired(&mut self, holder: u64) {
+        self.expired += 1;
+        if let Some(queue) = self.holders.get_mut(holder) {
+            queue.expired += 1;
+        }
     }
 
     /// An entry in a window stays, because its client may have got it.
     fn expire(&mut self, id: u64) {
-        let Some(queue) = self.entries.get(&id).and_then(|entry| self.holders.get_mut(entry.holder)) else { return };
-        let was_waiting = queue.waiting.remove(&id);
+        let Some(holder) = self.entries.get(&id).map(|entry| entry.holder) else { return };
+        let was_waiting = self.holders.get_mut(holder).is_some_and(|queue| queue.waiting.remove(&id));
         if was_waiting {
-            queue.expired += 1;
-            self.expired += 1;
+            self.count_expired(holder);
             self.remove(id, false);
         }
     }
@@ -391,7 +425,8 @@ impl Queues {
             budget.spend(1);
             if let Some(queue) = self.closed.last_mut() {
                 match queue.pop_oldest() {
-                    Some(id) => self.remove(id, false),
+                    Some(Oldest::Entry(id)) => self.remove(id, false),
+                    Some(Oldest::Run(id)) => _ = self.discard_run(id),
                     None => drop(self.closed.pop()),
                 }
             } else if let Some(&(at, id)) = self.by_expiry.first().filter(|(at, _)| *at <= now_ms) {
@@ -413,7 +448,11 @@ impl Queues {
         while budget.remains() {
             budget.spend(1);
             if let Some(key) = self.obsolete_rows.pop_front() {
-                rows::remove(&key, env);
+                // A body can have returned from a page.
+                let body = rows::split_key(&key).filter(|_| Table::of(&key) == Some(Table::Bodies));
+                if !body.is_some_and(|(id, _)| self.has_body(id)) {
+                    rows::remove(&key, env);
+                }
                 continue;
             }
             if let Some((holder, from)) = self.becoming_durable.pop_first() {
@@ -429,10 +468,7 @@ impl Queues {
             if entry.is_durable
                 && let Some(body) = self.bodies.get_mut(&entry.body)
             {
-                if !std::mem::replace(&mut body.is_stored, true) {
-                    let row = (&body.publication, body.publish_time_ms);
-                    budget.spend_on_bytes(rows::put(&Table::Bodies.key(entry.body), &row, env));
-                }
+                body.store(entry.body, budget, env);
                 budget.spend_on_bytes(rows::put(&Table::Entries.key(*id), entry, env));
             }
         }

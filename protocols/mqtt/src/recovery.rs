@@ -4,6 +4,7 @@ use crate::checkpoints::{self, Checkpoint};
 use crate::limits::Budget;
 use crate::loans::Borrowed;
 use crate::namespace::Namespace;
+use crate::pages::{Run, page_of};
 use crate::queues::{Entry, LoanId, Queues};
 use crate::receipts::Origin;
 use crate::retained::{Cursor, Retained};
@@ -11,7 +12,7 @@ use crate::rows::{self, Table};
 use crate::sessions::Record;
 use crate::subscriptions::Subscription;
 use crate::window::Flight;
-use crate::{lending, split, subscribe, topic};
+use crate::{lending, paging, split, subscribe, topic};
 use service::Env;
 use std::sync::Arc;
 
@@ -41,6 +42,7 @@ impl Recovery {
             }
             ns.log.open(env);
         }
+        paging::start(ns, env);
         Self { tables: &Table::LOAD_ORDER, from: Vec::new(), is_local, next_id: ns.queues.next_id() }
     }
 
@@ -132,8 +134,10 @@ impl Recovery {
                 let packet_id = u16::from_be_bytes(rest.try_into().ok()?);
                 ns.receipts.restore(Origin { session: id, packet_id }, value.try_into().ok()?);
             }
-            Table::Entries if base::seeded::is_active("MqttQueuesNotRestored") => return None,
+            Table::Entries | Table::Runs if base::seeded::is_active("MqttQueuesNotRestored") => return None,
             Table::Entries => load_entry(ns, id, rows::decode(value)?, budget, env)?,
+            Table::Runs => load_run(ns, id, rows::decode(value)?, env)?,
+            Table::Pages if ns.queues.pages.size_of(id).is_some() => ns.queues.pages.repack_if_sparse(id),
             Table::Bodies if ns.queues.has_body(id) => {}
             _ => return None,
         }
@@ -164,6 +168,15 @@ impl Recovery {
     }
 }
 
+fn load_run(ns: &mut Namespace, id: u64, run: Run, env: &dyn Env) -> Option<()> {
+    if !ns.is_persistent(run.holder) {
+        ns.groups.get(run.holder)?;
+    }
+    let page = rows::decode(env.get(&Table::Pages.key(page_of(id)))?)?;
+    ns.queues.insert_run(id, run, page);
+    Some(())
+}
+
 fn load_entry(ns: &mut Namespace, id: u64, mut entry: Entry, budget: &mut Budget, env: &dyn Env) -> Option<()> {
     if !ns.is_persistent(entry.holder) {
         ns.groups.get(entry.holder)?;
@@ -176,9 +189,7 @@ fn load_entry(ns: &mut Namespace, id: u64, mut entry: Entry, budget: &mut Budget
     let bytes = ns.queues.restore(id, entry, env)?;
     budget.spend_on_bytes(bytes);
     if let Some((window, slot)) = window.zip(slot) {
-        let mut flight = Flight::new(id, slot, options, bytes);
-        flight.is_duplicate = true;
-        window.push(flight);
+        window.push(Flight::restored(id, slot, options, bytes));
     } else if let Some(slot) = slot {
         lending::restore_loan(ns, id, holder, slot, bytes);
     }

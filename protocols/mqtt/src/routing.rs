@@ -8,7 +8,7 @@ use crate::receipts::Origin;
 use crate::retained::{self, Provenance};
 use crate::subscriptions::Subscription;
 use crate::trie::Search;
-use crate::{input, presences};
+use crate::{input, paging, presences};
 use base::Mono;
 use bytes::Bytes;
 use service::{Env, Growth, Received};
@@ -53,8 +53,10 @@ impl Router {
     }
 
     pub(crate) fn has_work(&self, ns: &Namespace, now: Mono) -> bool {
-        let waits_for_state =
-            ns.checkpoints.is_writing || ns.checkpoints.is_stalled(now) || ns.receipts.needs_checkpoint();
+        let waits_for_state = ns.checkpoints.is_writing
+            || ns.checkpoints.is_stalled(now)
+            || ns.receipts.needs_checkpoint()
+            || paging::holds_back_routing(ns);
         self.stage.is_some()
             || ns.system.queue_bytes > 0
             || (ns.log.unrouted() > 0 && !waits_for_state && !ns.log.is_held_back() && !ns.log.is_searching())
@@ -246,7 +248,7 @@ fn enqueue(ns: &mut Namespace, holder: u64, target: Target, body: u64, budget: &
         let limit = if is_qos_0 { QUEUE_BYTES_MAX_QOS_0 } else { QUEUE_BYTES_MAX };
         ns.congestion.observe(holder, &target.subscription, queue, limit, now);
         if is_qos_0 && queue.bytes >= limit {
-            return ns.queues.count_drop(holder);
+            return ns.queues.count_drops(holder, 1);
         }
     }
     if is_connected || !is_qos_0 {

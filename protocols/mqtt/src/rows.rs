@@ -23,6 +23,10 @@ pub(crate) enum Table {
     Entries = b'e',
     /// By body.
     Bodies = b'b',
+    /// By run.
+    Runs = b'u',
+    /// By page.
+    Pages = service::PAGE_KEY_PREFIX,
     /// By topic name.
     Retained = b'r',
     /// Of retained messages, by topic name.
@@ -41,7 +45,7 @@ pub(crate) enum Table {
 
 impl Table {
     /// Those with many rows. Owners precede their rows.
-    pub(crate) const LOAD_ORDER: [Self; 13] = [
+    pub(crate) const LOAD_ORDER: [Self; 15] = [
         Self::Sessions,
         Self::Wills,
         Self::Subscriptions,
@@ -50,6 +54,8 @@ impl Table {
         Self::Receipts,
         Self::Sequences,
         Self::Entries,
+        Self::Runs,
+        Self::Pages,
         Self::Loans,
         Self::Bodies,
         Self::Retained,

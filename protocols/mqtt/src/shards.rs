@@ -78,7 +78,11 @@ impl Shards {
             }
             PeerMessage::ToLender(message) => lending::handle(ns, peer, message, budget, env),
             PeerMessage::ToBorrower(message) => borrowing::handle(ns, message, budget, env),
-            PeerMessage::CopyRows(from) => ns.peers.send(peer, split::rows_for(peer, &from, env)),
+            PeerMessage::CopyRows(from) => {
+                // A running shard has handed over the sessions of its children, so these rows include no page.
+                let (rows, next) = split::rows_for(peer, &from, env);
+                ns.peers.send(peer, PeerMessage::Rows(rows, next));
+            }
             PeerMessage::Rows(..) | PeerMessage::Running => {}
         }
     }

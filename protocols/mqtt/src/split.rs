@@ -4,11 +4,14 @@
 //! number of shards that a state is divided for. Writing it commits a copy in the child, and the split in the parent.
 //! In the child, a flag follows the number until the standby regions have the copy.
 //!
+//! The parent sends the row of a page together with the page.
+//!
 //! A copy can arrive from a lost region after a failover. If the parent has served those sessions here meanwhile, the child copies again.
 
 use crate::checkpoints::{self, Checkpoint};
 use crate::limits::{Budget, SESSION_STEPS};
 use crate::loans::{self, LENDER};
+use crate::pages::{PageRecord, Run, page_of};
 use crate::peers::Peers;
 use crate::peers::messages::PeerMessage;
 use crate::queues::Entry;
@@ -17,14 +20,16 @@ use crate::sessions::Record;
 use crate::subscriptions::{self, Subscription};
 use base::Mono;
 use bytes::Bytes;
-use service::{Change, Env, Event, LATE_STATE_KEY, Shard, Ticket, Version};
-use std::collections::BTreeSet;
+use service::{Change, Env, Event, LATE_STATE_KEY, Shard, Ticket, Version, page_of_key};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const COUNT_KEY: &[u8] = &[Table::ShardCount as u8];
 /// Lower keys belong to the host.
 const FIRST_KEY: &[u8] = &[1];
 const REMOVALS_PER_SLICE: usize = 2048;
+/// The steps to read a page, besides those for its size.
+const PAGE_STEPS: usize = 64;
 /// After this time, a shard reports that it waits for a standby.
 const REPLICATION_PATIENCE: Duration = Duration::from_secs(5);
 const REPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -77,6 +82,44 @@ enum Replication {
     Checking(Ticket),
 }
 
+/// Rows for a child, which are sent when their pages have been read.
+struct Reply {
+    rows: Vec<(Bytes, Bytes)>,
+    next: Option<Vec<u8>>,
+    /// With the indexes of their rows.
+    unread_pages: BTreeMap<u64, usize>,
+}
+
+impl Reply {
+    fn start(child: u8, from: &[u8], env: &mut dyn Env) -> Self {
+        let (rows, next) = rows_for(child, from, env);
+        let pages = rows.iter().enumerate().filter_map(|(index, (key, _))| Some((page_of_key(key)?, index)));
+        let unread_pages: BTreeMap<u64, usize> = pages.collect();
+        unread_pages.keys().for_each(|page| env.read_page(*page));
+        Self { rows, next, unread_pages }
+    }
+
+    /// The child gets the row of a lost page too, so that it reports the loss.
+    fn add_page(&mut self, page: u64, bytes: Option<&Bytes>) {
+        if let Some((_, value)) = self.unread_pages.remove(&page).and_then(|index| self.rows.get_mut(index)) {
+            *value = rows::encode(&(&*value, bytes)).into();
+        }
+    }
+}
+
+/// Stores a row of a [`Reply`].
+fn store_copy(key: &[u8], value: &[u8], env: &mut dyn Env) {
+    let Some(page) = page_of_key(key) else {
+        env.update(&[Change::Put(key, value)]);
+        return;
+    };
+    let Some((row, bytes)) = rows::decode::<(&[u8], Option<&[u8]>)>(value) else { return };
+    if let Some(bytes) = bytes {
+        env.write_page(page, bytes);
+    }
+    env.update(&[Change::Put(key, row)]);
+}
+
 #[derive(Default)]
 pub(crate) struct Split {
     /// Of this shard's new copy.
@@ -85,6 +128,8 @@ pub(crate) struct Split {
     /// The rows of an unfinished copy are being removed.
     is_clearing: bool,
     running_children: BTreeSet<u8>,
+    /// By child.
+    replies: BTreeMap<u8, Reply>,
 }
 
 impl Split {
@@ -97,6 +142,9 @@ impl Split {
     }
 
     pub(crate) fn observe(&mut self, event: &Event, now: Mono) {
+        if let Event::Page(page, bytes) = event {
+            self.replies.values_mut().for_each(|reply| reply.add_page(*page, bytes.as_ref()));
+        }
         let Some(stage) = &mut self.replication else { return };
         match (*stage, event) {
             (Replication::Storing(own), Event::Durable(version)) if own <= *version => {
@@ -144,22 +192,30 @@ impl Split {
         self.await_replication(env);
         let Some(stored) = stored_count(env).filter(|stored| *stored <= count) else { return false };
         let children = || (0..count).filter(|child| parent(*child) == Some(index));
-        for child in children() {
-            peers.accept(child);
-            while let Some(message) = peers.receive(child, budget) {
-                match message {
-                    PeerMessage::CopyRows(from) => peers.send(child, rows_for(child, &from, env)),
-                    PeerMessage::Running => _ = self.running_children.insert(child),
-                    _ => {}
-                }
-            }
-        }
+        children().for_each(|child| self.serve_child(child, peers, budget, env));
         let is_done = self.replication.is_none()
             && children().all(|child| child < stored || self.running_children.contains(&child));
         if is_done {
             rows::put(COUNT_KEY, &count, env);
         }
         is_done
+    }
+
+    fn serve_child(&mut self, child: u8, peers: &mut Peers, budget: &mut Budget, env: &mut dyn Env) {
+        if peers.accept(child) {
+            // The child starts again.
+            self.replies.remove(&child);
+        }
+        while let Some(message) = peers.receive(child, budget) {
+            match message {
+                PeerMessage::CopyRows(from) => _ = self.replies.insert(child, Reply::start(child, &from, env)),
+                PeerMessage::Running => _ = self.running_children.insert(child),
+                _ => {}
+            }
+        }
+        for (_, reply) in self.replies.extract_if(child..=child, |_, reply| reply.unread_pages.is_empty()) {
+            peers.send(child, PeerMessage::Rows(reply.rows, reply.next));
+        }
     }
 
     /// Asks the parent for its checkpoint, and discards a copy that is outdated.
@@ -193,7 +249,7 @@ impl Split {
         }
         while let Some(message) = peers.receive(parent, budget) {
             let PeerMessage::Rows(page, next) = message else { continue };
-            page.iter().for_each(|(key, value)| _ = env.update(&[Change::Put(key, value)]));
+            page.iter().for_each(|(key, value)| store_copy(key, value, env));
             match next {
                 Some(from) => peers.send(parent, PeerMessage::CopyRows(from)),
                 None => {
@@ -227,8 +283,8 @@ pub(crate) fn obstacle(peers: &Peers, env: &dyn Env) -> String {
     }
 }
 
-/// One page of a child's rows. A child that has lost its state after the split gets only the retained messages.
-pub(crate) fn rows_for(child: u8, from: &[u8], env: &mut dyn Env) -> PeerMessage {
+/// Some of a child's rows, and the key to continue at. A child that has lost its state after the split gets only the retained messages.
+pub(crate) fn rows_for(child: u8, from: &[u8], env: &mut dyn Env) -> (Vec<(Bytes, Bytes)>, Option<Vec<u8>>) {
     let has_sessions = stored_count(env).is_some_and(|stored| stored <= child);
     if !has_sessions && from == FIRST_KEY {
         env.warn(format!("shard {child} has no stored state, so it starts without sessions"));
@@ -237,28 +293,40 @@ pub(crate) fn rows_for(child: u8, from: &[u8], env: &mut dyn Env) -> PeerMessage
         let record = env.get(&Table::Sessions.key(session)).and_then(rows::decode::<Record>);
         record.is_some_and(|record| as_copied(child).serves(&record.client_id))
     };
+    let run_moves = |value: &[u8]| rows::decode::<Run>(value).is_some_and(|run| moves(run.holder));
+    let page_moves = |page: u64| {
+        let runs = env.rows(&[Table::Runs as u8], &Table::Runs.key(page));
+        let mut own = runs.take_while(|(key, _)| rows::split_key(key).is_some_and(|(run, _)| page_of(run) == page));
+        own.any(|(_, value)| run_moves(value))
+    };
     let is_copied = |key: &[u8], value: &[u8]| match Table::of(key) {
         Some(Table::Retained | Table::Deletions | Table::Presences) => true,
         _ if !has_sessions => false,
         // The child removes those that it does not need.
         Some(Table::Checkpoint | Table::Bodies | Table::Loans | Table::Sequences) => true,
-        Some(Table::Entries) if base::seeded::is_active("MqttSplitDropsQueues") => false,
+        Some(Table::Entries | Table::Runs) if base::seeded::is_active("MqttSplitDropsQueues") => false,
         Some(Table::Entries) => rows::decode::<Entry>(value).is_some_and(|entry| moves(entry.holder)),
+        Some(Table::Runs) => run_moves(value),
+        Some(Table::Pages) => page_of_key(key).is_some_and(page_moves),
         Some(Table::Sessions | Table::Subscriptions | Table::Scans | Table::Receipts | Table::Wills) => {
             rows::split_key(key).is_some_and(|(session, _)| moves(session))
         }
         Some(Table::Members | Table::ShardCount) | None => false,
     };
-    let mut page = Vec::new();
+    let mut copied = Vec::new();
     let mut budget = Budget::slice();
     for (key, value) in env.rows(b"", from) {
         if !budget.remains() {
-            return PeerMessage::Rows(page, Some(key.to_vec()));
+            return (copied, Some(key.to_vec()));
         }
         budget.spend_on_bytes(key.len() + value.len());
-        page.extend(is_copied(key, value).then(|| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value))));
+        if let Some(page) = page_of_key(key).and_then(|_| rows::decode::<PageRecord>(value)) {
+            budget.spend(PAGE_STEPS);
+            budget.spend_on_bytes(page.bytes);
+        }
+        copied.extend(is_copied(key, value).then(|| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value))));
     }
-    PeerMessage::Rows(page, None)
+    (copied, None)
 }
 
 /// The steps of [`release_session`].

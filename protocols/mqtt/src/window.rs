@@ -28,6 +28,11 @@ impl Flight {
     pub(crate) fn new(entry: u64, slot: Slot, options: Options, bytes: usize) -> Self {
         Self { entry, slot, options, bytes, is_borrowed: false, checkpoint: 0, is_duplicate: false, is_sent: false }
     }
+
+    /// One from the stored state, which its client may have got.
+    pub(crate) fn restored(entry: u64, slot: Slot, options: Options, bytes: usize) -> Self {
+        Self { is_duplicate: true, ..Self::new(entry, slot, options, bytes) }
+    }
 }
 
 /// A QoS 0 message passes through it too, which keeps it in order with the others.

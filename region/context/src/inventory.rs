@@ -102,6 +102,7 @@ impl BrokerContext {
             .chain(self.knows_amqp_rules().then(Capability::amqp_rules))
             .chain(self.is_format_20_enabled().then(Capability::all_settings))
             .chain(self.is_format_21_enabled().then(Capability::exact_copies))
+            .chain(self.knows_mqtt_pages().then(Capability::mqtt_pages))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
         RegionInventory {
             name: self.options.region_name.clone(),
@@ -265,13 +266,27 @@ impl BrokerContext {
             .map(|region| region.name.clone())
     }
 
+    /// Whether another region has announced the capability.
+    fn is_offered_by(&self, region: &RegionName, capability: &Capability) -> bool {
+        self.inventories.regions.get(region).is_some_and(|(_, theirs)| theirs.offers.contains(capability))
+    }
+
     /// Whether this region and all these are known to have the capability of exact copies.
     pub fn all_know_copies<'a>(&self, mut regions: impl Iterator<Item = &'a RegionName>) -> bool {
         let capability = Capability::exact_copies();
-        let offers = |region: &RegionName| {
-            self.inventories.regions.get(region).is_some_and(|(_, theirs)| theirs.offers.contains(&capability))
-        };
-        self.is_format_21_enabled() && regions.all(|region| *region == self.options.region_name || offers(region))
+        self.is_format_21_enabled()
+            && regions.all(|region| *region == self.options.region_name || self.is_offered_by(region, &capability))
+    }
+
+    /// Whether all nodes read the pages in the state topic of MQTT.
+    fn knows_mqtt_pages(&self) -> bool {
+        self.options.mqtt_offline_memory_bytes.is_some() && self.is_known_by_all_nodes(22)
+    }
+
+    /// Whether the standby regions of a namespace are known to do so too.
+    pub fn knows_mqtt_pages_of(&self, namespace: &NamespaceName) -> bool {
+        self.knows_mqtt_pages()
+            && self.inventory_peers(namespace).all(|region| self.is_offered_by(region, &Capability::mqtt_pages()))
     }
 
     /// Whether all nodes apply ACLs on queues and exchanges, and the default queue type of a virtual host.

@@ -65,6 +65,8 @@ pub struct BrokerOptions {
     pub convert_bytes_max: Option<u64>,
     /// The default acknowledgement time-out of AMQP queues; 0 is none.
     pub amqp_consumer_timeout_ms: u64,
+    /// The memory for the queues of an MQTT shard's offline sessions. With `None`, a simulated node acts as before data format 22.
+    pub mqtt_offline_memory_bytes: Option<usize>,
     pub metrics: api::stats::MetricsOptions,
     /// Whether traced messages produce spans.
     pub traces: bool,
@@ -117,6 +119,7 @@ impl BrokerOptions {
             load_backlogs: true,
             convert_bytes_max: None,
             amqp_consumer_timeout_ms: 0,
+            mqtt_offline_memory_bytes: Some(1 << 20),
             metrics: api::stats::MetricsOptions::default(),
             traces: false,
             debug_log: false,

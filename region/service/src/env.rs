@@ -40,6 +40,21 @@ pub trait Service: Send {
 /// The host adds this row if the whole state of a shard other than 0 has arrived after a failover. The service removes it.
 pub const LATE_STATE_KEY: &[u8] = b"\0late";
 
+/// The first byte of a [`page_key`].
+pub const PAGE_KEY_PREFIX: u8 = b'g';
+
+/// The row that keeps a page: see [`State::write_page`].
+pub fn page_key(page: u64) -> [u8; 9] {
+    let mut key = [PAGE_KEY_PREFIX; 9];
+    key[1..].copy_from_slice(&page.to_be_bytes());
+    key
+}
+
+/// The inverse of [`page_key`].
+pub fn page_of_key(key: &[u8]) -> Option<u64> {
+    key.strip_prefix(&[PAGE_KEY_PREFIX])?.try_into().ok().map(u64::from_be_bytes)
+}
+
 /// Identifies an operation that completes later. Tickets grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
@@ -68,6 +83,8 @@ pub enum Event {
     Detached(ClientId),
     /// The state is durable up to this version.
     Durable(Version),
+    /// See [`State::read_page`]. `None` if the page has been removed, or an operator has given up its data as lost.
+    Page(u64, Option<Bytes>),
     /// An operation of [`Topics`] has completed. Publishes with the same topic and key succeed in order.
     Done(Ticket, Result<(), Error>),
     /// The subscription exists, so it gets every message that is published from now on.
@@ -342,6 +359,15 @@ pub trait State {
 
     /// Applies changes of up to 32 MiB atomically. Updates become durable in order.
     fn update(&mut self, changes: &[Change<'_>]) -> Version;
+
+    /// Stores an immutable value that takes no memory, under a random id. It is durable before any later update. The service
+    /// puts the row [`page_key`] next, and removes the page with a [`Change::Remove`] of that row.
+    ///
+    /// Requires [`Metadata::supports_pages`], unless the state has pages already.
+    fn write_page(&mut self, page: u64, bytes: &[u8]);
+
+    /// [`Event::Page`] follows. Calls for a page that is being read share one event.
+    fn read_page(&mut self, page: u64);
 
     /// `Done` follows, with an error if a standby region lacks some of the durable state.
     fn check_replication(&mut self) -> Ticket;

@@ -39,6 +39,10 @@ pub struct MemoryEnv {
     pub deliveries: Vec<u64>,
     /// How many more deliveries the dispatch rate allows; see [`TestHost::allow_deliveries`].
     delivery_allowance: u64,
+    /// All that were written. One without a row counts as removed.
+    pub pages: BTreeMap<u64, Bytes>,
+    /// They complete in any order.
+    pub page_reads: Vec<u64>,
     pub events: VecDeque<Event>,
     namespace: NamespaceName,
     rng: Rng,
@@ -77,6 +81,8 @@ impl TestHost {
             admin_responses: Vec::new(),
             deliveries: Vec::new(),
             delivery_allowance: u64::MAX,
+            pages: BTreeMap::new(),
+            page_reads: Vec::new(),
             events: [Event::Started].into(),
             namespace: NamespaceName::parse("public/default").expect("a valid name"),
             rng: Rng::new(seed),
@@ -154,6 +160,7 @@ impl TestHost {
             env.written.push(entry.bytes);
             env.events.push_back(Event::Durable(entry.version));
         }
+        env.complete_page_reads();
         let mut is_busy = env.topics.step(env.now.wall_ms, &mut env.rng, &mut env.events);
         env.events.extend(env.clients.values_mut().filter_map(TestClient::next_input));
         while let Some(event) = env.events.pop_front() {
@@ -164,6 +171,7 @@ impl TestHost {
         }
         self.service.advance(env);
         env.unwritten.extend(std::iter::from_fn(|| env.table.take_entry()));
+        is_busy |= !env.page_reads.is_empty();
         is_busy || !env.unwritten.is_empty() || self.service.next_deadline().is_some_and(|at| at <= env.now.mono)
     }
 
@@ -194,6 +202,7 @@ impl TestHost {
         env.written.extend(env.unwritten.drain(..).take(env.rng.below(2) as usize).map(|entry| entry.bytes));
         env.topics.step(env.now.wall_ms, &mut env.rng, &mut env.events);
         env.topics.crash();
+        env.page_reads.clear();
         env.clients.values_mut().for_each(|client| client.is_closed = true);
         env.table = Table::new(u64::MAX);
         env.written.iter().for_each(|entry| env.table.replay(entry).expect("an entry of the table"));
@@ -204,7 +213,17 @@ impl TestHost {
     /// Restarts the service with the state of another one merged into its own.
     pub fn merge_state(&mut self, lost: &Self) {
         self.crash();
+        self.env.pages.extend(lost.env.pages.clone());
         self.service.merge_state(&lost.env.table, &mut self.env.table);
+    }
+}
+
+impl MemoryEnv {
+    fn complete_page_reads(&mut self) {
+        for page in self.page_reads.extract_if(.., |_| self.rng.one_in(2)) {
+            let bytes = self.table.get(&crate::page_key(page)).and(self.pages.get(&page));
+            self.events.push_back(Event::Page(page, bytes.cloned()));
+        }
     }
 }
 
@@ -282,5 +301,15 @@ impl State for MemoryEnv {
 
     fn update(&mut self, changes: &[Change<'_>]) -> Version {
         self.table.write(changes)
+    }
+
+    fn write_page(&mut self, page: u64, bytes: &[u8]) {
+        self.pages.insert(page, Bytes::copy_from_slice(bytes));
+    }
+
+    fn read_page(&mut self, page: u64) {
+        if !self.page_reads.contains(&page) {
+            self.page_reads.push(page);
+        }
     }
 }

@@ -7,7 +7,7 @@ pub const DATA_FORMAT_DEFAULT: u32 = 4;
 /// The highest data format that an operator can set.
 pub const DATA_FORMAT_MAX: u32 = 5;
 /// The newest data format of this build. It needs no setting: only topics that use its features have its structures.
-pub const DATA_FORMAT_NEWEST: u32 = 21;
+pub const DATA_FORMAT_NEWEST: u32 = 22;
 
 /// The formats other than Pulsar's, each with the first data format that may store it.
 const INTRODUCED: [(EntryFormat, u32); 2] = [(EntryFormat::Plain, 5), (EntryFormat::Kafka, 8)];

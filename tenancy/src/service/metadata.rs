@@ -25,6 +25,10 @@ pub struct Metadata {
     pub older_standby: Option<base::RegionName>,
     /// The nodes of an older version, which bill what a host reads from their topics as delivered.
     pub nodes_billing_reads: BTreeSet<NodeId>,
+    /// All nodes of the region and of its standbys are known to read pages in a state topic (data format 22).
+    pub supports_pages: bool,
+    /// The queues of offline MQTT sessions are paged out when they take more memory than this.
+    pub offline_memory_bytes: usize,
     /// Regions other than the primary accept producers too.
     pub has_remote_producers: bool,
     /// The acknowledgement time-out of queues that have none of their own.

@@ -66,7 +66,7 @@ impl VirtualHost {
                     parts.schedule.wake(queue.id);
                 }
             }
-            Event::Attached(..) | Event::Data(..) | Event::Detached(_) | Event::Stopping(_) => (),
+            Event::Attached(..) | Event::Data(..) | Event::Detached(_) | Event::Stopping(_) | Event::Page(..) => (),
             Event::CredentialsRenewed(_) | Event::CredentialsExpired(..) | Event::Interrupted(..) => (),
         }
     }

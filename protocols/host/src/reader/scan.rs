@@ -27,6 +27,8 @@ pub(crate) struct Scan {
     passed: Position,
     /// The end of the log when the scan was opened.
     end: Position,
+    /// How many more entries it may read.
+    entries_left: u64,
     unacknowledged: Option<Position>,
     flow: Flow,
     chunks: Chunks,
@@ -53,10 +55,17 @@ impl Scan {
             was_open: false,
             passed,
             end,
+            entries_left: u64::MAX,
             unacknowledged: None,
             flow,
             chunks,
         }
+    }
+
+    /// Reads this many entries at once, and no further one.
+    pub(crate) fn of_range(id: ConsumerId, log: String, first: Position, entries: u64) -> Self {
+        let scan = Self::new(id, log, (first.previous(), first), ScanStart::First);
+        Self { is_reading: true, entries_left: entries, ..scan }
     }
 
     pub(crate) fn poll(&mut self, cx: &mut Context) -> Result<(), Error> {
@@ -77,7 +86,7 @@ impl Scan {
             cx.request(session, ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
         }
         if self.is_reading
-            && let Some(messages) = self.flow.refill(u64::MAX)
+            && let Some(messages) = self.flow.refill(self.entries_left)
         {
             cx.request(session, ClientRequest::Flow { consumer_id, messages });
         }
@@ -137,9 +146,10 @@ impl Scan {
         self.flow.record(&metadata, &entry.ack_set, body.len());
         self.unacknowledged = Some(entry.position);
         let (_, position) = link::cursors::decode_id(entry.position);
-        if position <= self.passed {
+        if position <= self.passed || self.entries_left == 0 {
             return Ok(());
         }
+        self.entries_left -= 1;
         self.passed = position;
         self.start = Some(StartAt::After(position));
         let Some((payload, _)) = self.chunks.add(position, &metadata, payload, cx.now.mono) else { return Ok(()) };

@@ -4,7 +4,8 @@
 //! result is the last complete snapshot of the highest epoch, with that epoch's later changes.
 //!
 //! **Format**  A message's payload is the byte 1, a [`Header`] in postcard's encoding, and a piece of an entry of the table. An
-//! empty payload marks the start of a host.
+//! empty payload marks the start of a host. A record of a page (data format 22) has the byte 2, a [`Header`], a [`PagePiece`], and
+//! the bytes of that piece. It counts in its host's sequence like an empty entry.
 //!
 //! **Invariants**
 //! - I1  after a record that is missing because it was refused, no later change of the same host is applied.
@@ -17,6 +18,7 @@ use std::collections::BTreeMap;
 use table::{Change, CorruptEntry, LogEntry, SNAPSHOT_BYTES_MIN, Table};
 
 const FORMAT: u8 = 1;
+const PAGE_FORMAT: u8 = 2;
 const FIRST_TERM_KEY: &[u8] = b"\0term";
 
 /// The term in which a history began empty, if that was after a failover and no earlier history has been merged into it.
@@ -51,6 +53,37 @@ pub(super) struct Header {
     pub ends_snapshot: bool,
 }
 
+/// The place of a record in its page.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct PagePiece {
+    pub page: u64,
+    pub index: u32,
+    pub is_last: bool,
+}
+
+/// A decoded message of the state topic.
+pub(super) struct Record<'a> {
+    pub header: Header,
+    /// A piece of an entry of the table.
+    pub entry: &'a [u8],
+    pub page: Option<(PagePiece, &'a [u8])>,
+}
+
+impl<'a> Record<'a> {
+    pub(super) fn decode(payload: &'a [u8]) -> Result<Self, CorruptEntry> {
+        let (format, rest) = payload.split_first().ok_or(CorruptEntry)?;
+        let (header, rest) = postcard::take_from_bytes(rest).map_err(|_| CorruptEntry)?;
+        match *format {
+            FORMAT => Ok(Self { header, entry: rest, page: None }),
+            PAGE_FORMAT => {
+                let page = postcard::take_from_bytes(rest).map_err(|_| CorruptEntry)?;
+                Ok(Self { header, entry: &[], page: Some(page) })
+            }
+            _ => Err(CorruptEntry),
+        }
+    }
+}
+
 impl Header {
     /// The records of an entry. Advances `sequence`.
     pub(super) fn encode(&mut self, entry: &LogEntry, piece_bytes: usize) -> Vec<Bytes> {
@@ -67,8 +100,20 @@ impl Header {
         records.collect()
     }
 
-    pub(super) fn decode(record: &[u8]) -> Result<(Self, &[u8]), CorruptEntry> {
-        postcard::take_from_bytes(record.strip_prefix(&[FORMAT]).ok_or(CorruptEntry)?).map_err(|_| CorruptEntry)
+    /// The records of a page. Advances `sequence`.
+    pub(super) fn encode_page(&mut self, page: u64, bytes: &[u8], piece_bytes: usize) -> Vec<Bytes> {
+        let count = bytes.len().div_ceil(piece_bytes).max(1);
+        let mut records = Vec::new();
+        for (index, piece) in bytes.chunks(piece_bytes).chain([&[][..]]).take(count).enumerate() {
+            let header = Self { ends_entry: true, starts_snapshot: false, ends_snapshot: false, ..*self };
+            let place = PagePiece { page, index: index as u32, is_last: index + 1 == count };
+            let mut record = vec![PAGE_FORMAT];
+            postcard::to_extend(&(header, place), &mut record).expect("a header has only numbers");
+            record.extend_from_slice(piece);
+            records.push(record.into());
+            self.sequence += 1;
+        }
+        records
     }
 }
 
@@ -274,8 +319,8 @@ mod tests {
             if record.is_empty() {
                 continue;
             }
-            let (header, piece) = Header::decode(&record).unwrap();
-            replay.apply(header, piece).unwrap();
+            let Record { header, entry, .. } = Record::decode(&record).unwrap();
+            replay.apply(header, entry).unwrap();
         }
         let merge = |lost: &Table, current: &mut Table| {
             current.write(&lost.rows(b"").map(|(key, value)| Change::Put(key, value)).collect::<Vec<_>>());
@@ -361,6 +406,6 @@ mod tests {
 
     #[test]
     fn a_later_format_is_refused() {
-        assert!(Header::decode(&[2; 20]).is_err());
+        assert!(Record::decode(&[PAGE_FORMAT + 1; 20]).is_err());
     }
 }

@@ -16,6 +16,8 @@ const MESSAGES: u32 = 30;
 struct Device {
     name: &'static str,
     client: Option<ClientId>,
+    /// The turns until it reconnects.
+    sleeps: u64,
     /// 0 for a subscriber.
     publish_qos: u8,
     published: u32,
@@ -68,6 +70,10 @@ impl Device {
     fn act(&mut self, host: &mut TestHost, rng: &mut Rng) -> bool {
         host.select_client(self.name);
         let Some(client) = self.client else {
+            if self.sleeps > 0 {
+                self.sleeps -= 1;
+                return true;
+            }
             self.reconnect(host, rng);
             return true;
         };
@@ -112,6 +118,10 @@ fn inject_faults(host: &mut TestHost, devices: &mut [Device], shards: u8, rng: &
             0 | 1 => host.crash(),
             2 | 3 => victim.client.take().into_iter().for_each(|client| host.detach(client)),
             4 => victim.reconnect(host, rng),
+            6..10 if host.env.metadata.supports_pages && victim.publish_qos == 0 => {
+                victim.client.take().into_iter().for_each(|client| host.detach(client));
+                victim.sleeps = rng.below(100);
+            }
             5 => _ = host.env.topics.repeat_last(service::MQTT_PEERS_TOPIC),
             _ => {}
         }
@@ -127,9 +137,12 @@ fn inject_faults(host: &mut TestHost, devices: &mut [Device], shards: u8, rng: &
     }
 }
 
+fn run(seed: u64, shards: [u8; 2]) {
+    run_on(&mut Broker { host: TestHost::new(crate::service, seed) }, seed, shards);
+}
+
 /// The number of shards grows from the first to the second.
-fn run(seed: u64, [at_first, shards]: [u8; 2]) {
-    let mut broker = Broker { host: TestHost::new(crate::service, seed) };
+fn run_on(broker: &mut Broker, seed: u64, [at_first, shards]: [u8; 2]) {
     let mut rng = Rng::new(seed).fork("devices");
     broker.host.set_shards(at_first);
     let roles = [
@@ -196,4 +209,17 @@ fn shards_keep_them_through_crashes() {
 #[test]
 fn shards_keep_them_while_their_number_grows() {
     (0..100).for_each(|seed| run(seed, [1, 4]));
+}
+
+#[test]
+fn pages_keep_them_through_crashes_and_while_the_shards_grow() {
+    for shards in [[1, 1], [4, 4], [1, 4]] {
+        let mut pages = 0;
+        for seed in 0..100 {
+            let mut broker = Broker::paging(seed, [64, 2048][seed as usize % 2]);
+            run_on(&mut broker, seed, shards);
+            pages += broker.host.select(0).env.pages.len();
+        }
+        assert!(pages > 500, "{shards:?}: {pages}");
+    }
 }

@@ -63,6 +63,14 @@ impl Broker {
         Self { host: TestHost::new(crate::service, 1) }
     }
 
+    /// One that pages out the offline queues beyond this size.
+    pub(super) fn paging(seed: u64, offline_memory_bytes: usize) -> Self {
+        let mut host = TestHost::new(crate::service, seed);
+        host.env.metadata.supports_pages = true;
+        host.env.metadata.offline_memory_bytes = offline_memory_bytes;
+        Self { host }
+    }
+
     /// Selects the shard of a client.
     pub(super) fn on(&mut self, client_id: &str) -> &mut Self {
         self.host.select_client(client_id);

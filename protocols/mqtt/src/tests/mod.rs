@@ -7,6 +7,7 @@ mod fixture;
 mod late_wills;
 mod limits;
 mod messages;
+mod paging;
 mod permissions;
 mod properties;
 mod quotas;

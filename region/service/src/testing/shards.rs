@@ -9,6 +9,7 @@ impl TestHost {
         for index in 0..count {
             if usize::from(index) > self.peers.len() {
                 let mut new = Self::new(self.create, self.env.rng.next_u64());
+                new.env.metadata = self.env.metadata.clone();
                 new.env.metadata.shard.index = index;
                 new.env.topics.run = u64::from(index) << 32;
                 self.peers.push(new);

@@ -506,6 +506,8 @@ fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Met
                 shard,
                 nodes_billing_reads,
                 state_id: core.directory.incarnation(state_topic).filter(|_| !shard.is_alone()),
+                supports_pages: core.knows_mqtt_pages_of(state_topic.namespace()),
+                offline_memory_bytes: core.options.mqtt_offline_memory_bytes.unwrap_or(0),
                 ..Metadata::default()
             }
         }

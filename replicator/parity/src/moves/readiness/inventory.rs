@@ -39,6 +39,11 @@ impl Capability {
         Self(StateKind::Version, "exact copies of the primary's logs".to_owned())
     }
 
+    /// Data format 22.
+    pub fn mqtt_pages() -> Self {
+        Self(StateKind::Version, "the queues of offline MQTT sessions on disk".to_owned())
+    }
+
     /// Data format 16.
     pub fn mqtt_shards() -> Self {
         Self(StateKind::Version, "the shards of MQTT".to_owned())
@@ -116,6 +121,14 @@ impl Inventory {
         if uses_amqp && self.region.offers.contains(&policies) && !target.region.offers.contains(&policies) {
             let what = format!("region {to} would ignore {}", policies.1);
             let remedy = format!("if the namespace has any, upgrade every node of region {to}");
+            all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy));
+        }
+        // The same holds for the MQTT service, which writes its first page only if all standbys have the capability.
+        let pages = Capability::mqtt_pages();
+        let uses_mqtt = self.namespace.needs.iter().any(|one| one.0 == StateKind::Ports && one.1.starts_with("mqtt"));
+        if uses_mqtt && self.region.offers.contains(&pages) && !target.region.offers.contains(&pages) {
+            let what = format!("region {to} cannot read {}", pages.1);
+            let remedy = format!("if meridian_mqtt_paged_bytes is not 0, upgrade every node of region {to}");
             all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy));
         }
         let class = Capability::object_class();
