@@ -387,6 +387,7 @@ impl Host {
             connections_max: 1000,
             load_wait_max: options.object_class().map(|_| context::limits::journal::STORE_WAIT_MAX),
             data_format: options.data_format().unwrap_or(entry::DATA_FORMAT_DEFAULT),
+            mqtt_offline_memory_bytes: options.mqtt_offline_memory_bytes(),
             offload: options.offload.map(offload_options),
             sim_overrides: Some(SimOverrides {
                 ledger_entries_max: options.ledger_entries,

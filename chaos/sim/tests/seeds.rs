@@ -289,6 +289,13 @@ fn idle_topics_are_evicted_and_loaded_again() {
 }
 
 #[test]
+fn offline_mqtt_sessions_get_their_messages_from_pages() {
+    for workload in [Workload::Mqtt, Workload::MqttShards] {
+        assert_reaches(Kind::Workload(workload), &[Path::MqttPaged]);
+    }
+}
+
+#[test]
 fn a_tenant_at_its_memory_quota_is_refused_and_loses_nothing() {
     let refusals = [Path::MqttRefused, Path::AmqpRefused, Path::KafkaRefused];
     assert_reaches(Kind::Memory, &[&refusals[..], &[Path::CrashAwaitingMemory, Path::FailoverAwaitingMemory]].concat());

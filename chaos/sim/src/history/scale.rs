@@ -39,6 +39,8 @@ pub enum Path {
     /// An idle topic was evicted, and one was loaded again from its summary.
     TopicEvicted,
     TopicReloaded,
+    /// An MQTT device returned while offline queues were in pages.
+    MqttPaged,
     JournalFlushed,
     /// A flush or a merge reached the store after it was reported as failed.
     LateJournalWrite,

@@ -97,6 +97,14 @@ impl Options {
         self.workloads.contains(&workload)
     }
 
+    /// Half of the runs with MQTT page out nearly all offline queues. The others act as before data format 22.
+    pub(crate) fn mqtt_offline_memory_bytes(&self) -> Option<usize> {
+        let sizes = [Some(64), Some(256), Some(4096), None, None, None];
+        let mut rng = Rng::new(self.seed).fork("random mqtt offline session bytes");
+        let has_mqtt = self.runs(Workload::Mqtt) || self.runs(Workload::MqttShards);
+        rng.pick(&sizes).copied().flatten().filter(|_| has_mqtt)
+    }
+
     /// See [`Support::region_removal`].
     pub fn removes_region(&self) -> bool {
         self.composition.is_some_and(|composition| composition.removes_region)

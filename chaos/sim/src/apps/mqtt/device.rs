@@ -3,9 +3,11 @@
 use super::client::Client;
 use super::codec::DISCONNECT;
 use super::link::{Link, Settings};
+use super::routes;
 use super::site::{FILTERS, Site, pick};
 use crate::apps::connection::{Failure, retry};
 use crate::history::apps::mqtt::Subscription;
+use crate::history::scale::Path;
 use crate::queue::{MS, SECOND, Time};
 
 const PENDING_REQUESTS_MAX: usize = 6;
@@ -47,10 +49,20 @@ impl Device {
     /// Works until the faults end and all its requests are confirmed.
     pub(super) async fn work(&mut self) {
         let app = self.site.app.clone();
-        if self.role == Role::Monitor && self.site.layout.options.limits_memory() {
+        let options = &self.site.layout.options;
+        let pages_out = options.mqtt_offline_memory_bytes().is_some();
+        let starts_offline = match self.role {
+            Role::Monitor => options.limits_memory() || (pages_out && app.percent(70)),
+            Role::Worker | Role::Persistent => pages_out && app.percent(30),
+            Role::Clean => false,
+        };
+        if starts_offline {
             // Its queue grows meanwhile.
             self.link = None;
             app.sleep(app.range(3 * SECOND, self.site.layout.options.faults_for)).await;
+            if pages_out && routes::has_pages(&self.site).await {
+                app.shared().reached.insert(Path::MqttPaged);
+            }
         }
         while !app.is_healed() {
             retry(&app, async || self.act().await).await;

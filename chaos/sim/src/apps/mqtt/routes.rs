@@ -51,6 +51,10 @@ pub(super) async fn awaits_memory(site: &Site) -> bool {
     call(site, Method::Get, &route("")).await["awaitsMemory"] == 1
 }
 
+pub(super) async fn has_pages(site: &Site) -> bool {
+    call(site, Method::Get, &route("")).await["pagedBytes"] != 0
+}
+
 pub(super) async fn delete_session(site: &Site, connection: usize) -> Result<(), Failure> {
     site.history().connections[connection].is_deleted = true;
     let response = site.admin().request(Method::Delete, &session_route(site, connection), "").await?;
