@@ -10,7 +10,7 @@ import pulsar
 from cluster import Cluster
 from compaction.compacted_topic import CompactedTopic
 from confluent_kafka import Consumer, Producer
-from formats import amqp_permissions, mqtt_shards, past_clock
+from formats import amqp_permissions, mqtt_pages, mqtt_shards, past_clock
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
 from security.acl_fixtures import ACLS, list_acls
@@ -184,6 +184,8 @@ def main():
                 streams.check_state(node, held["amqp"])
             if "mqtt" in held:
                 mqtt_shards.check_state(node, held["mqtt"])
+            if "mqtt pages" in held:
+                mqtt_pages.check_state(node, held["mqtt pages"])
             if "users" in held:
                 check_users(what, region, folder, held["users"])
             if "acls" in held:

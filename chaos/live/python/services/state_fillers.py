@@ -80,8 +80,11 @@ def mqtt_retained(namespace: Namespace) -> Iterator[None]:
 
 
 def mqtt_queues(namespace: Namespace) -> Iterator[None]:
-    with namespace.mqtt("away", **PERSISTENT) as client:
-        check_mqtt(client.subscribe("queued"))
+    """The subscriber stays connected and acknowledges nothing, because the queue of an offline one would move to disk."""
+    stalled = namespace.mqtt("stalled", **PERSISTENT)
+    namespace.held.append(stalled)
+    stalled.paho.manual_ack_set(True)
+    check_mqtt(stalled.subscribe("queued"))
     with namespace.mqtt() as client:
         while True:
             check_mqtt(client.publish("queued", bytes(100_000)))

@@ -40,7 +40,7 @@ def one_memory_quota_covers_all_state(server):
         channel.queue_declare("q0", durable=True)
         channel.basic_ack(amqp_take(channel, "q0", 1, auto_ack=False)[0][0].delivery_tag)
         channel.queue_delete("q0")
-    with first.mqtt("away", **state.PERSISTENT) as client:
+    with first.mqtt("stalled", **state.PERSISTENT) as client:
         client.take(refusals[2][0])
         until("the memory is free", lambda: not client.subscribe("new").is_failure)
 

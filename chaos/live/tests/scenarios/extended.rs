@@ -106,6 +106,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("mqtt/bad_input.py", 4),
     // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
     timed("mqtt/failover.py", 22),
+    // The queues of offline MQTT sessions wait on disk, through kills, more shards, a switchover and a failover.
+    timed("mqtt/offline_queues.py", 40),
     // With MQTT shards, a killed node disconnects only its share of the clients. Restores and failovers keep all sessions.
     timed("mqtt/shard_failures.py", 60),
     // MQTT shards have merged lists, are billed once, and obstruct neither quotas, deletions nor a first primary region.
