@@ -48,7 +48,7 @@ impl<'a> Change<'a> {
         })
     }
 
-    fn decode(input: &mut &'a [u8]) -> Result<Self, CorruptEntry> {
+    pub(crate) fn decode(input: &mut &'a [u8]) -> Result<Self, CorruptEntry> {
         match input.try_get_u8() {
             Ok(PUT) => Ok(Self::Put(take_field(input)?, take_field(input)?)),
             Ok(REMOVE) => Ok(Self::Remove(take_field(input)?)),

@@ -1,5 +1,7 @@
 //! Random writes, snapshots and crashes against a plain map.
 
+mod paging;
+
 use crate::{Change, CorruptEntry, LogEntry, Table};
 use base::Rng;
 use std::collections::BTreeMap;
