@@ -394,6 +394,7 @@ impl Host {
                 cursor_log_bytes_max: options.cursor_log_bytes,
                 checkpoint_entries: options.checkpoint_entries,
                 index_records: options.index_records,
+                table_bytes_max: options.table_bytes_max,
             }),
             ..BrokerOptions::standard(region.name.clone(), region.number)
         }

@@ -111,6 +111,8 @@ pub struct Options {
     pub index_records: Option<usize>,
     /// Nodes have no memory for idle topics, and all clients are cut off for periods (`world::eviction`).
     pub evicts: bool,
+    /// The coordinators of groups and transactions draw their budgets below this, and so evict at random; `None`: as in production.
+    pub table_bytes_max: Option<u64>,
     /// Tiered storage is configured.
     pub offload: Option<Offload>,
     pub scale: Option<Scale>,
@@ -206,6 +208,7 @@ impl Options {
             composition: None,
             index_records: None,
             evicts: false,
+            table_bytes_max: None,
             offload: None,
             scale: None,
             clocks: Clocks::of_seed(seed, 2),
@@ -319,6 +322,12 @@ impl Options {
         let mut rng = Rng::new(seed).fork("recreate options");
         let base = if rng.percent(50) { Self::of_seed(seed) } else { Self::of_cluster_seed(seed) };
         Self { topic_deletions: rng.range(1, 4), topics: 1, messages: 10, quota: None, late_topic: false, ..base }
+    }
+
+    /// The same run with tiny budgets for groups and transactional ids. It has its own random stream, so other options stay the same.
+    pub fn with_evicted_tables(self) -> Self {
+        let mut rng = Rng::new(self.seed).fork("table budget");
+        Self { table_bytes_max: rng.pick(&[1, 300, 1_000, 4_000]).copied(), ..self }
     }
 
     /// The tenant of a topic.
@@ -454,6 +463,9 @@ impl Options {
         }
         if let Some(scale) = self.scale {
             write!(f, " {scale:?}")?;
+        }
+        if let Some(bytes) = self.table_bytes_max {
+            write!(f, " table-bytes={bytes}")?;
         }
         if self.plain_format {
             write!(f, " plain-format")?;

@@ -327,6 +327,18 @@ fn each_bug_of_a_ledger_is_caught() {
 }
 
 #[test]
+fn kafka_groups_and_transactional_ids_survive_eviction() {
+    let kafka = Kind::Workload(Workload::Kafka);
+    for seed in 0..12 {
+        assert_passes(kafka.options(seed).with_evicted_tables(), "kafka --evict-tables");
+    }
+    for mut options in (0..).map(|seed| kafka.options(seed)).filter(|options| options.geo.primary.protected).take(4) {
+        options.geo.primary.has_copies = true;
+        assert_passes(options.with_evicted_tables(), "kafka --copies --evict-tables");
+    }
+}
+
+#[test]
 fn exact_copies_follow_switchovers() {
     let pins = Pins { geography: Some(Geography::Switchover), ..Pins::default() };
     let protocols = [Workload::Kafka, Workload::Mqtt, Workload::Amqp].map(Kind::Workload);

@@ -50,7 +50,8 @@ pub enum ProducerOp<M> {
         bumps_epoch: bool,
     },
     Describe,
-    /// The namespace's transactional ids on one coordinator, without their topics.
+    /// A page of the namespace's transactional ids on one coordinator, without their topics. It starts at the request's id, and is
+    /// never sent to another node.
     List {
         coordinator: u64,
     },
@@ -78,6 +79,11 @@ pub enum ProducerReply {
     /// Nothing was added, because of these errors, in the request's order.
     NotAdded(Vec<Option<BrokerError>>),
     Ids(Vec<TransactionalIdInfo>),
+    /// The listing continues at the id `next`, also after an empty page.
+    Listed {
+        ids: Vec<TransactionalIdInfo>,
+        next: Option<String>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -99,6 +99,7 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     cursor_log_bytes_max: 1 << 20,
     checkpoint_entries: 1_000,
     index_records: None,
+    table_bytes_max: None,
 };
 
 /// Options with keep-alive and credential checks effectively disabled.

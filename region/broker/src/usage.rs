@@ -14,8 +14,6 @@ fn apply_suspension(tenant: &TenantName, router: &mut TopicRouter<'_>) {
     if !router.topics.suspended.set_tenant(tenant, is_suspended) {
         return;
     }
-    let is_coordinator = |name: &base::TopicName| api::txn::coordinator_of(name).is_some();
-    router.with_persistent_topics(is_coordinator, |topic, env| topic.coordinator.handle_suspension(env));
     if !is_suspended {
         return router.topics.sweep.schedule(now);
     }

@@ -141,4 +141,6 @@ pub struct SimOverrides {
     pub checkpoint_entries: u64,
     /// Records that an index of keys or delayed messages keeps in memory before it writes a run; `None`: as in production.
     pub index_records: Option<usize>,
+    /// The budget of a coordinator's table is drawn below this in every step; `None`: as in production.
+    pub table_bytes_max: Option<u64>,
 }

@@ -3,30 +3,35 @@
 //! The topic is one of a region's coordinators, or the transaction log of a namespace. A standby's copy of that runs none.
 //!
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
+//!
+//! A producer's request also waits while the row of its transactional id is read from the log.
 
 use crate::call::reply::{fail, reply};
 use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved, respond_to_producer};
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests;
-use crate::log::requests::Completion;
-use crate::table_log::{TableLoad, TableWriter};
+use crate::log::requests::{Completion, ReadResult};
+use crate::table_log::{Pager, TableLoad, TableWriter};
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::AdminId;
-use api::producer_txn::{ProducerOp, ProducerReply};
+use api::producer_txn::{ProducerCall, ProducerOp, ProducerReply};
 use api::txn::{CoordinatorOp, CoordinatorStats, Outcome, Signal, TxnMessage};
-use base::{Mono, Now};
+use base::{Mono, Now, Position, TxnId};
 use context::broker_context::LOG_FULL;
 use context::outbox::TopicEvent;
+use managed::ReadId;
 use std::time::Duration;
 use table::{CorruptEntry, Table};
-use txn::coordinator::{Call, Coordinator, Effect, OwnLog, Producers, Requester};
+use tenancy::accounts::{Account, Charge, MemoryKind};
+use txn::coordinator::{Call, Coordinator, Effect, OwnLog, PAGED_KIND, Producers, Requester};
 
 /// Transactions in one reply to an admin request.
 const LISTED_MAX: u32 = 1_000;
-const REVIEW_PAUSE: Duration = Duration::from_millis(5);
+/// The memory for transactional ids that have changed: about 40,000 of them.
+const BUDGET_BYTES: usize = 16 << 20;
 
 /// A request or message for the coordinator.
 #[derive(Debug)]
@@ -36,50 +41,80 @@ pub(crate) enum CoordinatorInput {
     Admin(AdminId, CoordinatorOp),
 }
 
-/// The namespaces whose transactional ids are to be unloaded for a suspension or loaded after it, one in each step.
 #[derive(Debug)]
-struct Review {
-    namespaces: Vec<base::NamespaceName>,
-    due: Mono,
+struct Running {
+    coordinator: Coordinator,
+    producers: Producers,
+    writer: TableWriter,
+    pager: Pager,
+    /// The requests that wait for pages, in the order of their arrival.
+    waiting: Vec<(TxnId, Box<ProducerCall>)>,
+    /// The table of a transaction log is charged to its tenant.
+    memory: Charge,
+    confirm_at: Option<Mono>,
 }
 
-impl Review {
-    fn new(producers: &Producers, env: &TopicEnv<'_>) -> Self {
-        Self {
-            namespaces: producers.misplaced(|namespace| env.core.is_suspended(namespace.tenant())),
-            due: env.now.mono,
+impl Running {
+    fn handle_producer(&mut self, txn: TxnId, call: Box<ProducerCall>, env: &mut TopicEnv<'_>) {
+        let Self { coordinator, producers, waiting, .. } = self;
+        // It must not overtake a request whose page has just arrived.
+        if coordinator.table_mut().is_round_due() && !waiting.is_empty() {
+            return waiting.push((txn, call));
         }
+        let deleted_up_to = env.core.deleted_up_to(&call.namespace);
+        match producers.fetch(&call, coordinator, deleted_up_to, env.now) {
+            Ok(true) => (),
+            Ok(false) if waiting.len() < Pager::WAITERS_MAX => return waiting.push((txn, call)),
+            Ok(false) => {
+                let error =
+                    (ErrorCode::TooMany, "many requests wait for their transactional ids: try again".to_owned());
+                return respond_to_producer(call.reply_to, txn, Err(error), env.out);
+            }
+            Err(error) => return respond_to_producer(call.reply_to, txn, Err(error), env.out),
+        }
+
+        let has_log = env.core.txn_log_of(&call.namespace).is_some();
+        if let Some(message) = producers.pass_on(&call, has_log, coordinator, env.now) {
+            return env.out.notify(TopicEvent::Txn(Box::new(message)));
+        }
+        let outcome = match call.op {
+            ProducerOp::Init { .. } | ProducerOp::Add { .. } if env.core.is_log_full() => {
+                Some(Err((ErrorCode::Storage, LOG_FULL.to_owned())))
+            }
+            _ => producers.handle(&call, coordinator, deleted_up_to, env.now),
+        };
+        if let Some(Ok(ProducerReply::Ids(ids) | ProducerReply::Listed { ids, .. })) = &outcome {
+            env.out.work.add(ids.len() as u64);
+        }
+        outcome.into_iter().for_each(|outcome| respond_to_producer(call.reply_to, txn, outcome, env.out));
     }
 
-    fn next_deadline(&self) -> Option<Mono> {
-        self.namespaces.last().map(|_| self.due)
+    /// Continues what has waited for pages.
+    fn resume(&mut self, env: &mut TopicEnv<'_>) {
+        let is_new_round = self.coordinator.table_mut().begin_round();
+        if is_new_round {
+            for (txn, call) in std::mem::take(&mut self.waiting) {
+                self.handle_producer(txn, call, env);
+            }
+        }
+        if let Some(reason) = self.pager.take_failure() {
+            self.fail_waiting(&reason, env);
+        }
+        let core = env.core;
+        self.producers.sweep(&mut self.coordinator, is_new_round, &|namespace| core.deleted_up_to(namespace), env.now);
     }
 
-    fn step(&mut self, producers: &mut Producers, coordinator: &Coordinator, env: &TopicEnv<'_>) {
-        let Some(namespace) = self.namespaces.pop() else { return };
-        self.due = env.now.mono + REVIEW_PAUSE;
-        if env.core.is_suspended(namespace.tenant()) {
-            producers.unload(&namespace, coordinator);
-        } else {
-            producers.load(&namespace, coordinator);
+    fn fail_waiting(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        for (txn, call) in self.waiting.drain(..) {
+            respond_to_producer(call.reply_to, txn, Err((ErrorCode::CoordinatorNotFound, reason.to_owned())), env.out);
         }
     }
 }
 
 #[derive(Debug)]
 enum State {
-    Loading {
-        id: u64,
-        load: TableLoad,
-        waiting: Vec<CoordinatorInput>,
-    },
-    Running {
-        coordinator: Box<Coordinator>,
-        producers: Producers,
-        writer: TableWriter,
-        review: Review,
-        confirm_at: Option<Mono>,
-    },
+    Loading { id: u64, load: Box<TableLoad>, waiting: Vec<CoordinatorInput> },
+    Running(Box<Running>),
     Corrupt(String),
 }
 
@@ -94,13 +129,20 @@ impl CoordinatorHost {
 
     pub(crate) fn running(&self) -> Option<&Coordinator> {
         match self.0.as_deref()? {
-            State::Running { coordinator, .. } => Some(coordinator),
+            State::Running(running) => Some(&running.coordinator),
+            State::Loading { .. } | State::Corrupt(_) => None,
+        }
+    }
+
+    fn running_mut(&mut self) -> Option<&mut Running> {
+        match self.0.as_deref_mut()? {
+            State::Running(running) => Some(running),
             State::Loading { .. } | State::Corrupt(_) => None,
         }
     }
 
     pub(crate) fn is_writing(&self) -> bool {
-        matches!(self.0.as_deref(), Some(State::Running { writer, .. }) if writer.is_writing())
+        matches!(self.0.as_deref(), Some(State::Running(running)) if running.writer.is_writing())
     }
 
     pub fn stats(&self, now: Now) -> Option<CoordinatorStats> {
@@ -109,30 +151,18 @@ impl CoordinatorHost {
 
     /// Aborts the Kafka transactions of a namespace whose producers have left. They would hold back its replication.
     pub fn abort_open(&mut self, namespace: &base::NamespaceName) {
-        if let Some(State::Running { coordinator, producers, .. }) = self.0.as_deref_mut() {
-            producers.abort_open(namespace, coordinator);
+        if let Some(running) = self.running_mut() {
+            Producers::abort_open(namespace, &mut running.coordinator);
         }
     }
 
     /// As [`Producers::mark_deleted`]. A coordinator that is loading checks all namespaces afterwards.
     pub fn mark_deleted(&mut self, namespace: &base::NamespaceName, revision: u64, env: &TopicEnv<'_>) {
-        if let Some(State::Running { coordinator, producers, review, .. }) = self.0.as_deref_mut() {
-            producers.load(namespace, coordinator);
-            producers.mark_deleted(namespace, revision);
+        if let Some(Running { coordinator, producers, .. }) = self.running_mut() {
+            producers.mark_deleted(namespace, revision, env.now.mono);
             if env.core.directory.namespace(namespace).is_none() {
                 coordinator.abort_orphans(namespace, |other| env.core.directory.namespace(other).is_some(), env.now);
             }
-            if env.core.is_suspended(namespace.tenant()) {
-                review.namespaces.push(namespace.clone());
-                review.due = env.now.mono;
-            }
-        }
-    }
-
-    /// A tenant was suspended or resumed.
-    pub fn handle_suspension(&mut self, env: &TopicEnv<'_>) {
-        if let Some(State::Running { producers, review, .. }) = self.0.as_deref_mut() {
-            *review = Review::new(producers, env);
         }
     }
 
@@ -140,7 +170,7 @@ impl CoordinatorHost {
         let loading = |id| {
             Box::new(State::Loading {
                 id,
-                load: TableLoad::new(requests::Requester::TxnCoordinator, env),
+                load: Box::new(TableLoad::new(requests::Requester::TxnCoordinator, Some(PAGED_KIND), env)),
                 waiting: Vec::new(),
             })
         };
@@ -151,26 +181,13 @@ impl CoordinatorHost {
 
     pub(crate) fn handle(&mut self, input: CoordinatorInput, env: &mut TopicEnv<'_>) {
         match (self.0.as_deref_mut(), input) {
-            (Some(State::Running { coordinator, producers, .. }), input) => match input {
+            (Some(State::Running(running)), input) => match input {
                 CoordinatorInput::Message(TxnMessage { txn, signal: Signal::Request(call), .. }) => {
-                    let has_log = env.core.txn_log_of(&call.namespace).is_some();
-                    if let Some(message) = producers.pass_on(&call, has_log, coordinator, env.now) {
-                        return env.out.notify(TopicEvent::Txn(Box::new(message)));
-                    }
-                    let outcome = match call.op {
-                        ProducerOp::Init { .. } | ProducerOp::Add { .. } if env.core.is_log_full() => {
-                            Some(Err((ErrorCode::Storage, LOG_FULL.to_owned())))
-                        }
-                        _ => producers.handle(&call, coordinator, env.now),
-                    };
-                    if let Some(Ok(ProducerReply::Ids(ids))) = &outcome {
-                        env.out.work.add(ids.len() as u64);
-                    }
-                    outcome.into_iter().for_each(|outcome| respond_to_producer(call.reply_to, txn, outcome, env.out));
+                    running.handle_producer(txn, call, env);
                 }
-                CoordinatorInput::Call(call) => handle_call(coordinator, *call, env),
-                CoordinatorInput::Message(message) => coordinator.handle_message(message, env.now),
-                CoordinatorInput::Admin(id, op) => handle_admin(coordinator, id, &op, env),
+                CoordinatorInput::Call(call) => handle_call(&mut running.coordinator, *call, env),
+                CoordinatorInput::Message(message) => running.coordinator.handle_message(message, env.now),
+                CoordinatorInput::Admin(id, op) => handle_admin(&mut running.coordinator, id, &op, env),
             },
             (Some(State::Loading { waiting, .. }), input) if waiting.len() < WAITERS_MAX => waiting.push(input),
             (Some(State::Corrupt(reason)), CoordinatorInput::Call(call)) => {
@@ -184,23 +201,38 @@ impl CoordinatorHost {
 
     /// Exchanges entries with the log, and executes the coordinator's effects.
     pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer, producers, confirm_at, .. }) = self.0.as_deref_mut() else {
-            return;
-        };
-        producers.remove_deleted(coordinator);
+        let Some(running) = self.running_mut() else { return };
+        running.resume(env);
+        let Running { coordinator, writer, pager, memory, confirm_at, .. } = running;
         if path.log.copy_role().is_some() {
             *confirm_at = writer.confirm_replicated(coordinator.table_mut(), path, env);
         } else {
             writer.confirm(coordinator.table_mut(), &mut path.log, env);
         }
         coordinator.handle_durable(env.now, |namespace| env.core.records_commits(namespace));
-        writer.append(coordinator.table_mut(), path, env);
+        let table = coordinator.table_mut();
+        pager.apply_budget(table, env);
+        writer.append(table, path, env);
+        pager.settle(table, &mut path.log, env);
+        memory.set(table.memory_bytes());
         for effect in coordinator.take_effects() {
             match effect {
                 Effect::Respond { to, txn, result } => respond(to, txn, result, env.out),
                 Effect::Send(message) => env.out.notify(TopicEvent::Txn(Box::new(message))),
                 Effect::Alarm(text) => env.out.alarm(text),
             }
+        }
+    }
+
+    pub(crate) fn handle_persisted(&mut self, position: Position, log: &TopicLog) {
+        if let Some(Running { coordinator, writer, .. }) = self.running_mut() {
+            writer.handle_persisted(position, coordinator.table_mut(), log);
+        }
+    }
+
+    pub(crate) fn handle_page(&mut self, done: (ReadId, ReadResult), log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(Running { coordinator, pager, .. }) = self.running_mut() {
+            pager.handle_read(done, coordinator.table_mut(), log, env);
         }
     }
 
@@ -216,8 +248,11 @@ impl CoordinatorHost {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.0.as_deref()? {
             State::Loading { load, .. } => load.next_deadline(),
-            State::Running { coordinator, review, confirm_at, .. } => {
-                [coordinator.next_deadline(), review.next_deadline(), *confirm_at].into_iter().flatten().min()
+            State::Running(running) => {
+                let Running { coordinator, producers, pager, confirm_at, .. } = &**running;
+                let deadlines =
+                    [coordinator.next_deadline(), producers.next_deadline(), pager.next_deadline(), *confirm_at];
+                deadlines.into_iter().flatten().min()
             }
             State::Corrupt(_) => None,
         }
@@ -231,10 +266,7 @@ impl CoordinatorHost {
                 let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));
                 self.finish_loading(state, env);
             }
-            Some(State::Running { coordinator, producers, review, .. }) => {
-                coordinator.on_deadline(env.now);
-                review.step(producers, coordinator, env);
-            }
+            Some(State::Running(running)) => running.coordinator.on_deadline(env.now),
             Some(State::Corrupt(_)) | None => (),
         }
     }
@@ -249,8 +281,9 @@ impl CoordinatorHost {
     pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         match self.0.take().map(|state| *state) {
             Some(State::Loading { waiting, .. }) => waiting.into_iter().for_each(|input| reject(input, reason, env)),
-            Some(State::Running { coordinator, .. }) => {
-                coordinator.close().into_iter().for_each(|(to, txn)| respond_moved(to, txn, reason, env.out));
+            Some(State::Running(mut running)) => {
+                running.fail_waiting(reason, env);
+                running.coordinator.close().into_iter().for_each(|(to, txn)| respond_moved(to, txn, reason, env.out));
             }
             Some(State::Corrupt(_)) | None => (),
         }
@@ -260,26 +293,26 @@ impl CoordinatorHost {
 fn start(id: u64, table: Table, log: &TopicLog, env: &TopicEnv<'_>) -> Result<State, CorruptEntry> {
     let core = env.core;
     let topic = log.name();
-    let mut coordinator = Box::new(if topic.is_txn_log() {
+    let mut coordinator = if topic.is_txn_log() {
         let namespace = topic.namespace().clone();
         let former = core.former_copies(&namespace).map(|former| former.copies);
         let copies = core.log_copies(&namespace).or(former).unwrap_or_default();
         Coordinator::open_log(OwnLog { namespace, copies }, core.options.region, table, env.now)?
     } else {
         Coordinator::open(id, core.options.region, table, env.now)?
-    });
-    let mut producers = Producers::open(&mut coordinator, core.accounts.clone())?;
+    };
+    let producers = Producers::open(&mut coordinator, core.accounts.clone(), core.known_revision(), env.now)?;
     coordinator.take_over(env.now);
-    // A transaction log is deleted with its namespace.
-    if !topic.is_txn_log() {
-        producers.check_namespaces(core.known_revision(), |namespace| core.deleted_up_to(namespace));
-    }
-    let review = Review::new(&producers, env);
     let mut writer = TableWriter::default();
     if log.is_copy_primary() && coordinator.stats(env.now).unfinished > 0 {
         writer.confirm_replay_again(coordinator.table_mut(), log);
     }
-    Ok(State::Running { coordinator, producers, writer, review, confirm_at: None })
+    // All tenants share a region's coordinator, whose memory has a fixed bound.
+    let account = if topic.is_txn_log() { core.accounts.of(topic.tenant()) } else { Account::default() };
+    let memory = account.charge(MemoryKind::Transactions, 0);
+    let pager = Pager::new(requests::Requester::TxnPage, BUDGET_BYTES, account, log);
+    let running = Running { coordinator, producers, writer, pager, waiting: Vec::new(), memory, confirm_at: None };
+    Ok(State::Running(Box::new(running)))
 }
 
 fn corrupt(id: u64, error: CorruptEntry, env: &mut TopicEnv<'_>) -> State {

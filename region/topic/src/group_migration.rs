@@ -48,7 +48,7 @@ pub(crate) struct GroupsLoad {
 
 impl GroupsLoad {
     pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
-        Self { load: TableLoad::new(Requester::GroupCoordinator, env), waiting: None, is_imported: false }
+        Self { load: TableLoad::new(Requester::GroupCoordinator, None, env), waiting: None, is_imported: false }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -102,7 +102,7 @@ pub(crate) struct LegacyGroups(Option<Box<Export>>);
 impl LegacyGroups {
     pub(crate) fn open(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if log.name().local() == TopicName::LEGACY_GROUPS {
-            self.0 = Some(Box::new(Export::Loading(Box::new(TableLoad::new(Requester::LegacyGroups, env)))));
+            self.0 = Some(Box::new(Export::Loading(Box::new(TableLoad::new(Requester::LegacyGroups, None, env)))));
             // At once: the namespace's message TTL applies to the table's cursor now.
             self.on_deadline(log, env);
         }

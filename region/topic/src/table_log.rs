@@ -3,7 +3,11 @@
 //! Each entry of the table is one local message. The cursor [`CURSOR`] stays before the last complete snapshot: a replay starts
 //! there, and the log is trimmed up to there. Messages of other producers are skipped.
 //!
-//! **States**  [`TableLoad`] creates the cursor at the first use and replays the log; then [`TableWriter`] appends.
+//! **States**  [`TableLoad`] creates the cursor at the first use and replays the log; then [`TableWriter`] appends, and [`Pager`] reads pages.
+
+mod pager;
+
+pub(crate) use pager::Pager;
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
@@ -43,11 +47,12 @@ pub(crate) struct TableLoad {
 }
 
 impl TableLoad {
-    pub(crate) fn new(requester: Requester, env: &TopicEnv<'_>) -> Self {
+    /// With a `paged_kind`, the rows of that kind may stay in the log.
+    pub(crate) fn new(requester: Requester, paged_kind: Option<u8>, env: &TopicEnv<'_>) -> Self {
         let snapshot_bytes =
             env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
         Self {
-            table: Table::new(snapshot_bytes),
+            table: paged_kind.map_or_else(|| Table::new(snapshot_bytes), |kind| Table::paged(snapshot_bytes, kind)),
             replayed: Position::EARLIEST,
             entries: 0,
             bytes: 0,
@@ -98,7 +103,7 @@ impl TableLoad {
             if let Some(payload) = table_entry(entry) {
                 self.entries += 1;
                 self.bytes += payload.len();
-                self.table.replay(&payload)?;
+                self.table.replay_at(&payload, entry.position)?;
             }
         }
         Ok(())
@@ -144,6 +149,14 @@ impl TableWriter {
         table.await_confirmation_of_replay();
         let end_index = log.state().next_index;
         self.in_flight.push_back(InFlight { end_index, version: Version::default(), awaited: None, frees: None });
+    }
+
+    /// Tells the table the position of the entry that the log has just stored.
+    pub(crate) fn handle_persisted(&self, position: Position, table: &mut Table, log: &TopicLog) {
+        let end_index = log.state().next_index;
+        if let Ok(index) = self.in_flight.binary_search_by_key(&end_index, |entry| entry.end_index) {
+            table.locate(self.in_flight[index].version, position);
+        }
     }
 
     /// Confirms the entries that have become durable.

@@ -40,6 +40,7 @@ use base::{Mono, NamespaceName, Now, RegionId, Tenure, TxnId};
 use delegation::Delegating;
 pub use delegation::TenureOf;
 use foreign::AwaitedTxns;
+pub use id_store::PAGED_KIND;
 use outcomes::Outcomes;
 use own_log::InLog;
 pub use own_log::OwnLog;

@@ -15,6 +15,10 @@ use kafka_protocol::messages::{
     ProducerId, TopicName, TransactionalId,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The ids of one coordinator in a response, which is built in memory.
+const LISTED_MAX: usize = 100_000;
 
 const STATES: [&str; 8] = [
     "Empty",
@@ -69,46 +73,85 @@ fn described(info: TransactionalIdInfo) -> Described {
         .with_topics(topics.collect())
 }
 
-/// The ids on one coordinator if this node runs it; `None` if that is not known now.
-fn local_ids(scope: &Scope, coordinator: u64, topic: String) -> Task<Option<Vec<TransactionalIdInfo>>> {
-    let listed = call(scope, "", ProducerOp::List { coordinator }).map(|outcome| match outcome {
-        Ok(reply) => Some(ids_of(reply)),
-        Err((code, _)) => (code == ErrorCode::Unauthorized).then(Vec::new),
-    });
-    scope::lookup(topic).then(|found| match found {
-        Ok(found) if found.is_local => listed,
-        // Another node runs the coordinator, or the role has no permission in the namespace. Either way, list nothing.
-        Ok(_) | Err(Error { origin: Origin::Broker(ErrorCode::Unauthorized), .. }) => Task::Done(Some(Vec::new())),
-        Err(_) => Task::Done(None),
-    })
+/// The ids that a request asks for.
+struct Filter {
+    states: BTreeSet<String>,
+    producers: BTreeSet<u64>,
+    age_min_ms: Option<u64>,
+}
+
+impl Filter {
+    fn matches(&self, info: &TransactionalIdInfo) -> bool {
+        (self.states.is_empty() || self.states.contains(&info.state))
+            && (self.producers.is_empty() || self.producers.contains(&info.producer.id))
+            && info.opened.map(|(_, age_ms)| age_ms) >= self.age_min_ms
+    }
+}
+
+/// The listing of one coordinator's ids, a page at a time.
+struct Listing {
+    scope: Scope,
+    coordinator: u64,
+    filter: Arc<Filter>,
+    found: Vec<Listed>,
+}
+
+impl Listing {
+    /// It finds nothing unless this node runs the coordinator, which is in `topic`.
+    fn run(self, topic: String) -> Task<Result<Vec<Listed>, Code>> {
+        scope::lookup(topic).then(|found| match found {
+            Ok(found) if found.is_local => self.continue_at(""),
+            // Another node runs the coordinator, or the role has no permission in the namespace. Either way, list nothing.
+            Ok(_) | Err(Error { origin: Origin::Broker(ErrorCode::Unauthorized), .. }) => Task::Done(Ok(Vec::new())),
+            Err(_) => Task::Done(Err(Code::CoordinatorLoadInProgress)),
+        })
+    }
+
+    fn continue_at(mut self, id: &str) -> Task<Result<Vec<Listed>, Code>> {
+        call(&self.scope, id, ProducerOp::List { coordinator: self.coordinator }).then(move |outcome| {
+            let (ids, next) = match outcome {
+                Ok(ProducerReply::Listed { ids, next }) => (ids, next),
+                Err((ErrorCode::Unauthorized, _)) => return Task::Done(Ok(Vec::new())),
+                Ok(_) | Err(_) => return Task::Done(Err(Code::CoordinatorLoadInProgress)),
+            };
+            self.found.extend(ids.into_iter().filter(|info| self.filter.matches(info)).map(listed));
+            match next {
+                _ if self.found.len() > LISTED_MAX => Task::Done(Err(Code::PolicyViolation)),
+                Some(next) => self.continue_at(&next),
+                None => Task::Done(Ok(self.found)),
+            }
+        })
+    }
+}
+
+fn listed(info: TransactionalIdInfo) -> Listed {
+    Listed::default()
+        .with_transactional_id(TransactionalId(info.transactional_id.into()))
+        .with_producer_id(ProducerId(info.producer.id.cast_signed()))
+        .with_transaction_state(info.state.into())
 }
 
 /// Clients ask every node.
 pub(crate) fn list(scope: &Scope, request: ListTransactionsRequest) -> Task<ListTransactionsResponse> {
-    let parts = (0..).map_while(|number| Some(local_ids(scope, number, coordinator_topic(number)?.to_string())));
+    let filter = Arc::new(Filter {
+        states: request.state_filters.iter().map(ToString::to_string).collect(),
+        producers: request.producer_id_filters.iter().map(|id| id.0.cast_unsigned()).collect(),
+        age_min_ms: u64::try_from(request.duration_filter).ok(),
+    });
+    let of_region = (0..).map_while(|number| Some((number, coordinator_topic(number)?)));
     // A transaction log is on the node of the groups' coordinator.
-    let groups = api::group::coordinator_topic(&scope.namespace);
-    let of_log = groups.map(|topic| local_ids(scope, api::txn_log::COORDINATOR, topic.to_string()));
-    Task::all(parts.chain(of_log)).map(move |parts| {
+    let of_log = api::group::coordinator_topic(&scope.namespace).map(|topic| (api::txn_log::COORDINATOR, topic));
+    let parts = of_region.chain(of_log).map(|(coordinator, topic)| {
+        let listing = Listing { scope: scope.clone(), coordinator, filter: Arc::clone(&filter), found: Vec::new() };
+        listing.run(topic.to_string())
+    });
+    Task::all(parts).map(move |parts| {
         let response = ListTransactionsResponse::default();
-        if parts.iter().any(Option::is_none) {
-            return response.with_error_code(Code::CoordinatorLoadInProgress.code());
-        }
-        let states: BTreeSet<&str> = request.state_filters.iter().map(|state| state.as_str()).collect();
-        let producers: BTreeSet<u64> = request.producer_id_filters.iter().map(|id| id.0.cast_unsigned()).collect();
-        let age_min = u64::try_from(request.duration_filter).ok();
-        let shown = parts.into_iter().flatten().flatten().filter(|info| {
-            (states.is_empty() || states.contains(info.state.as_str()))
-                && (producers.is_empty() || producers.contains(&info.producer.id))
-                && info.opened.map(|(_, age_ms)| age_ms) >= age_min
-        });
-        let listed = shown.map(|info| {
-            Listed::default()
-                .with_transactional_id(TransactionalId(info.transactional_id.into()))
-                .with_producer_id(ProducerId(info.producer.id.cast_signed()))
-                .with_transaction_state(info.state.into())
-        });
+        let listed = match parts.into_iter().collect::<Result<Vec<_>, _>>() {
+            Ok(parts) => parts.into_iter().flatten().collect(),
+            Err(code) => return response.with_error_code(code.code()),
+        };
         let unknown = request.state_filters.iter().filter(|state| !STATES.contains(&state.as_str()));
-        response.with_transaction_states(listed.collect()).with_unknown_state_filters(unknown.cloned().collect())
+        response.with_transaction_states(listed).with_unknown_state_filters(unknown.cloned().collect())
     })
 }

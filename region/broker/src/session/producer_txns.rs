@@ -43,7 +43,7 @@ fn pass_on(
     let has_log = env.router.core.txn_log_of(&namespace).is_some();
     let coordinator = match op {
         ProducerOp::List { coordinator } if !has_ids(coordinator, &namespace, env.router.core) => {
-            return Ok(Some(ProducerReply::Ids(Vec::new())));
+            return Ok(Some(ProducerReply::Listed { ids: Vec::new(), next: None }));
         }
         ProducerOp::List { coordinator } => coordinator,
         _ if !(1..=TRANSACTIONAL_ID_BYTES_MAX).contains(&transactional_id.len()) => return Err(invalid()),

@@ -48,6 +48,7 @@ pub enum Requester {
     Stats,
     TimeSearch,
     TxnCoordinator,
+    TxnPage,
     Undecided,
 }
 

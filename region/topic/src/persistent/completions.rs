@@ -80,6 +80,7 @@ impl Topic {
             (Requester::Locator, done) => self.locator.complete(done, log, env),
             (Requester::Offsets, done) => self.offsets.complete(done, log, env),
             (Requester::TxnCoordinator, done) => self.coordinator.complete(done, env),
+            (Requester::TxnPage, Read { read, result }) => self.coordinator.handle_page((read, result), log, env),
             (requester, done) => debug_assert!(false, "{requester:?} has no handler for {done:?}"),
         }
     }

@@ -162,6 +162,7 @@ impl Topic {
             ManagedEvent::Persisted { position, .. } if log.is_copy_standby() => self.handle_copy_stored(position, env),
             ManagedEvent::Persisted { ctx, position } => {
                 publishing.handle_persisted(ctx, position, log, &mut self.account, &mut replication.links, env);
+                self.coordinator.handle_persisted(position, log);
                 self.admin.settle_termination(&mut self.path, env);
             }
             ManagedEvent::AddsUnknown { .. } => publishing.handle_adds_unknown(log, env),

@@ -1,25 +1,24 @@
 //! The transactional ids of one coordinator. A row has the key `i`, namespace, `/`, id, and an [`IdRow`] as JSON.
 //!
-//! Flink makes a new id for every checkpoint, so a full store evicts an idle id instead of refusing a new one.
+//! Flink makes a new id for every checkpoint, so these rows are paged: memory has only a cache of them, and a sum for each namespace.
 
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::Outcome;
-use base::{Mono, NamespaceName, NodeId, Tenure};
+use base::{Mono, NamespaceName, Tenure};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use table::{Change, CorruptEntry, Table, Version};
 use tenancy::accounts::{Accounts, Charge, Growth, MemoryKind};
 
-const IDS: &str = "i";
-pub(super) const NAMESPACE_IDS_MAX: usize = if cfg!(test) { 8 } else { 5_000 };
-const IDS_MAX: usize = if cfg!(test) { 12 } else { 50_000 };
+/// The first byte of the keys of transactional ids, which a coordinator's table pages.
+pub const PAGED_KIND: u8 = b'i';
 pub(super) const EXPIRY_MS: u64 = api::producer_txn::ID_EXPIRY_MS;
-const EXPIRED_AT_ONCE_MAX: usize = 16;
-/// Roughly the size of a row without its id, and how many times larger its memory is.
-const ROW_BYTES: usize = 200;
-const MEMORY_FACTOR: usize = 4;
+/// Roughly the size of a row without its id.
+const ROW_BYTES: u64 = 200;
+/// Roughly the memory of a [`Usage`].
+const USAGE_BYTES: usize = 256;
 
 /// The last request that changed an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,9 +47,6 @@ pub(super) struct IdRow {
     /// Only in a region's coordinator: a transaction log has got this row, and may have raised the epoch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_handed_over: bool,
-    /// The node and its connection that began the transaction explicitly.
-    #[serde(skip)]
-    pub begun_on: Option<(NodeId, u64)>,
 }
 
 impl IdRow {
@@ -66,139 +62,125 @@ impl IdRow {
 
 pub(super) type Key = (NamespaceName, Arc<str>);
 
-#[derive(Debug, Default)]
-pub(super) struct IdStore {
-    accounts: Accounts,
-    rows: BTreeMap<Key, IdRow>,
-    charges: BTreeMap<Key, Charge>,
-    /// Least recently used first.
-    by_age: BTreeSet<(u64, Key)>,
-    by_namespace: BTreeMap<NamespaceName, BTreeSet<(u64, Arc<str>)>>,
-    /// Namespaces whose idle ids are only in the table, each with their charge and their newest revision.
-    unloaded: BTreeMap<NamespaceName, (Charge, Option<u64>)>,
+/// The ids of one namespace.
+#[derive(Debug)]
+struct Usage {
+    bytes: u64,
+    charge: Charge,
+    /// No id has an older metadata revision, unless a sweep is about to remove it.
+    oldest_revision: u64,
 }
 
-fn encode_key((namespace, id): &Key) -> Vec<u8> {
-    format!("{IDS}{namespace}/{id}").into_bytes()
+#[derive(Debug)]
+pub(super) struct IdStore {
+    accounts: Accounts,
+    usage: BTreeMap<NamespaceName, Usage>,
+    /// The first sweep counts the stored ids, and has yet to reach this key.
+    uncounted_from: Option<Vec<u8>>,
+    /// The revision for the rows of older versions, which have none, and the time before which those were written.
+    missing_revision: Option<(u64, u64)>,
+}
+
+pub(super) fn encode_key((namespace, id): &Key) -> Vec<u8> {
+    format!("{}{namespace}/{id}", char::from(PAGED_KIND)).into_bytes()
+}
+
+pub(super) fn namespace_prefix(namespace: &NamespaceName) -> Vec<u8> {
+    encode_key(&(namespace.clone(), Arc::from("")))
 }
 
 fn decode_key(key: &[u8]) -> Option<Key> {
-    let key = str::from_utf8(key).ok()?.strip_prefix(IDS)?;
+    let key = str::from_utf8(key.strip_prefix(&[PAGED_KIND])?).ok()?;
     let (end, _) = key.match_indices('/').nth(1)?;
     Some((NamespaceName::parse(&key[..end]).ok()?, key[end + 1..].into()))
 }
 
 impl IdStore {
-    pub(super) fn open(table: &Table, accounts: Accounts) -> Result<Self, CorruptEntry> {
-        let mut store = Self { accounts, ..Self::default() };
-        for (key, value) in table.rows(IDS.as_bytes()) {
-            store
-                .insert(decode_key(key).ok_or(CorruptEntry)?, serde_json::from_slice(value).map_err(|_| CorruptEntry)?);
+    pub(super) fn new(accounts: Accounts) -> Self {
+        Self { accounts, usage: BTreeMap::new(), uncounted_from: Some(Vec::new()), missing_revision: None }
+    }
+
+    pub(super) fn set_missing_revision(&mut self, revision: u64, wall_ms: u64) {
+        self.missing_revision = Some((revision, wall_ms));
+    }
+
+    pub(super) fn decode(&self, key: &[u8], value: &[u8]) -> Result<(Key, IdRow), CorruptEntry> {
+        Ok((decode_key(key).ok_or(CorruptEntry)?, self.decode_row(value)?))
+    }
+
+    fn decode_row(&self, value: &[u8]) -> Result<IdRow, CorruptEntry> {
+        let mut row: IdRow = serde_json::from_slice(value).map_err(|_| CorruptEntry)?;
+        let missing = self.missing_revision.filter(|(_, before_ms)| row.used_ms < *before_ms);
+        row.revision = row.revision.or(missing.map(|(revision, _)| revision));
+        Ok(row)
+    }
+
+    /// The row must be in memory.
+    pub(super) fn read(&self, key: &Key, table: &Table) -> Result<Option<IdRow>, CorruptEntry> {
+        table.get(&encode_key(key)).map(|value| self.decode_row(value)).transpose()
+    }
+
+    /// Like [`Self::read`], after that has succeeded.
+    pub(super) fn get(&self, key: &Key, table: &Table) -> Option<IdRow> {
+        self.read(key, table).ok()?
+    }
+
+    pub(super) fn put(&mut self, key: &Key, row: &IdRow, table: &mut Table) -> Version {
+        let encoded = encode_key(key);
+        if self.is_counted(&encoded) {
+            self.count(key, row, table.get(&encoded).is_none());
         }
-        Ok(store)
-    }
-
-    pub(super) fn get(&self, key: &Key) -> Option<&IdRow> {
-        self.rows.get(key)
-    }
-
-    pub(super) fn rows(&self) -> impl Iterator<Item = &IdRow> {
-        self.rows.values()
-    }
-
-    /// Completes the rows of older versions.
-    pub(super) fn set_missing_revisions(&mut self, revision: u64) {
-        self.rows.values_mut().for_each(|row| _ = row.revision.get_or_insert(revision));
-    }
-
-    pub(super) fn namespaces(&self) -> impl Iterator<Item = &NamespaceName> {
-        self.by_namespace.keys()
-    }
-
-    pub(super) fn of_namespace<'a>(
-        &'a self,
-        namespace: &'a NamespaceName,
-    ) -> impl Iterator<Item = (&'a Key, &'a IdRow)> {
-        self.rows.range((namespace.clone(), Arc::from(""))..).take_while(move |(key, _)| key.0 == *namespace)
-    }
-
-    pub(super) fn put(&mut self, key: &Key, row: IdRow, table: &mut Table) -> Version {
         // Text and numbers always serialise.
-        let version = table.write(&[Change::Put(&encode_key(key), &serde_json::to_vec(&row).unwrap_or_default())]);
-        self.take(key);
-        self.insert(key.clone(), row);
-        version
+        table.write(&[Change::Put(&encoded, &serde_json::to_vec(row).unwrap_or_default())])
     }
 
-    fn insert(&mut self, key: Key, row: IdRow) {
-        self.charges.entry(key.clone()).or_insert_with(|| {
-            let bytes = ROW_BYTES + key.1.len();
-            let mut charge = self.accounts.of(key.0.tenant()).charge(MemoryKind::Transactions, MEMORY_FACTOR * bytes);
-            charge.set_stored(bytes as u64);
-            charge
-        });
-        self.by_namespace.entry(key.0.clone()).or_default().insert((row.used_ms, Arc::clone(&key.1)));
-        self.by_age.insert((row.used_ms, key.clone()));
-        self.rows.insert(key, row);
-    }
-
-    fn take(&mut self, key: &Key) {
-        let Some(row) = self.rows.remove(key) else { return };
-        self.by_age.remove(&(row.used_ms, key.clone()));
-        let Some(ids) = self.by_namespace.get_mut(&key.0) else { return };
-        let was_listed = ids.remove(&(row.used_ms, Arc::clone(&key.1)));
-        if was_listed && ids.is_empty() {
-            self.by_namespace.remove(&key.0);
-        }
-    }
-
+    /// The id must exist.
     pub(super) fn remove(&mut self, key: &Key, table: &mut Table) {
-        self.take(key);
-        self.charges.remove(key);
-        table.write(&[Change::Remove(&encode_key(key))]);
-    }
-
-    pub(super) fn unloaded(&self) -> impl Iterator<Item = &NamespaceName> {
-        self.unloaded.keys()
-    }
-
-    /// Frees all but the table's rows of a namespace's idle ids.
-    pub(super) fn unload(&mut self, namespace: &NamespaceName, is_idle: impl Fn(&IdRow) -> bool) {
-        if self.unloaded.contains_key(namespace) {
-            return;
-        }
-        let idle = self.of_namespace(namespace).filter(|(_, row)| is_idle(row));
-        let (keys, revisions): (Vec<Key>, Vec<_>) = idle.map(|(key, row)| (key.clone(), row.revision)).unzip();
-        let Some(revision) = revisions.into_iter().max() else { return };
-        for key in &keys {
-            self.take(key);
-            self.charges.remove(key);
-        }
-        let bytes: usize = keys.iter().map(|key| ROW_BYTES + key.1.len()).sum();
-        let mut charge = self.accounts.of(namespace.tenant()).charge(MemoryKind::Transactions, bytes);
-        charge.set_stored(bytes as u64);
-        self.unloaded.insert(namespace.clone(), (charge, revision));
-    }
-
-    /// Undoes [`Self::unload`], if that was called. Every row has been decoded or encoded before.
-    pub(super) fn load(&mut self, namespace: &NamespaceName, table: &Table) {
-        let Some((_, revision)) = self.unloaded.remove(namespace) else { return };
-        for (key, value) in table.rows(&encode_key(&(namespace.clone(), Arc::from("")))) {
-            if let Some(key) = decode_key(key).filter(|key| !self.rows.contains_key(key))
-                && let Ok(row) = serde_json::from_slice::<IdRow>(value)
-            {
-                self.insert(key, IdRow { revision: row.revision.or(revision), ..row });
-            }
+        let encoded = encode_key(key);
+        table.write(&[Change::Remove(&encoded)]);
+        let is_counted = self.is_counted(&encoded);
+        let Some(usage) = self.usage.get_mut(&key.0).filter(|_| is_counted) else { return };
+        usage.bytes = usage.bytes.saturating_sub(ROW_BYTES + key.1.len() as u64);
+        usage.charge.set_stored(usage.bytes);
+        if usage.bytes == 0 {
+            self.usage.remove(&key.0);
         }
     }
 
-    /// Removes a few ids that have expired.
-    pub(super) fn expire(&mut self, wall_ms: u64, is_idle: impl Fn(&IdRow) -> bool, table: &mut Table) {
-        let old = self.by_age.iter().take_while(|(used_ms, _)| wall_ms.saturating_sub(*used_ms) > EXPIRY_MS);
-        let expired = old.take(EXPIRED_AT_ONCE_MAX).filter(|(_, key)| self.rows.get(key).is_some_and(&is_idle));
-        for (_, key) in expired.cloned().collect::<Vec<_>>() {
-            self.remove(&key, table);
+    fn is_counted(&self, key: &[u8]) -> bool {
+        self.uncounted_from.as_ref().is_none_or(|from| key < &from[..])
+    }
+
+    fn count(&mut self, (namespace, id): &Key, row: &IdRow, is_new: bool) {
+        let usage = self.usage.entry(namespace.clone()).or_insert_with(|| {
+            let charge = self.accounts.of(namespace.tenant()).charge(MemoryKind::Transactions, USAGE_BYTES);
+            Usage { bytes: 0, charge, oldest_revision: u64::MAX }
+        });
+        usage.oldest_revision = usage.oldest_revision.min(row.revision.unwrap_or(u64::MAX));
+        if is_new {
+            usage.bytes += ROW_BYTES + id.len() as u64;
+            usage.charge.set_stored(usage.bytes);
         }
+    }
+
+    /// Takes the next ids of a sweep through all namespaces, which continues at `next`. The first one counts them.
+    pub(super) fn count_swept(&mut self, rows: &[(Key, IdRow)], next: Option<&[u8]>) {
+        if self.uncounted_from.is_some() {
+            rows.iter().for_each(|(key, row)| self.count(key, row, true));
+            self.uncounted_from = next.map(<[u8]>::to_vec);
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.usage.is_empty()
+    }
+
+    /// Whether the namespace has ids from this metadata revision or an earlier one. The caller then removes them.
+    pub(super) fn take_older(&mut self, namespace: &NamespaceName, revision: u64) -> bool {
+        let usage = self.usage.get_mut(namespace).filter(|usage| usage.oldest_revision <= revision);
+        let Some(usage) = usage else { return false };
+        usage.oldest_revision = revision + 1;
+        true
     }
 
     /// Asks the tenant's account for a new id.
@@ -207,25 +189,5 @@ impl IdStore {
             .of(namespace.tenant())
             .check(Growth::Durable, now)
             .map_err(|text| (ErrorCode::BacklogQuotaExceeded, text))
-    }
-
-    /// Makes room for a new id. A full store takes it from the largest namespace, so no tenant evicts a smaller one's ids.
-    pub(super) fn make_room(
-        &mut self,
-        (namespace, namespace_max): (&NamespaceName, usize),
-        is_idle: impl Fn(&IdRow) -> bool,
-        table: &mut Table,
-    ) -> Result<(), BrokerError> {
-        let own = self.by_namespace.get_key_value(namespace).filter(|(_, ids)| ids.len() >= namespace_max);
-        let largest = || self.by_namespace.iter().max_by_key(|(_, ids)| ids.len());
-        let full = own.or_else(|| if self.rows.len() >= IDS_MAX { largest() } else { None });
-        let Some((full, ids)) = full else { return Ok(()) };
-        let mut keys = ids.iter().map(|(_, id)| (full.clone(), Arc::clone(id)));
-        let Some(evicted) = keys.find(|key| self.rows.get(key).is_some_and(&is_idle)) else {
-            let text = format!("namespace {namespace} has no room for another transactional id: end some transactions");
-            return Err((ErrorCode::TooMany, text));
-        };
-        self.remove(&evicted, table);
-        Ok(())
     }
 }

@@ -8,16 +8,17 @@
 //! - I3  after a time-out or an operator's abort, the epoch can only abort. Otherwise it would commit the rest of its work alone.
 //! - I4  an `End` without a new epoch is refused on a connection that is older than the one that began the transaction. It may
 //!   be a delayed request for the previous transaction, which the client has repeated on the newer connection.
-//! - I5  the ids of a deleted namespace are removed, and their transactions aborted, before a later one of its name is served.
+//! - I5  an id of a deleted namespace is removed, and its transaction aborted, before a later namespace of that name uses or lists it.
 //! - I6  a failover that may have lost requests fences every producer. Its row may lack a transaction or an epoch, so it gets a new id.
 //!
 //! **Tests**  `producers/tests.rs`.
 
 mod handover;
+mod sweep;
 #[cfg(test)]
 mod tests;
 
-use super::id_store::{IdRow, IdStore, Key, NAMESPACE_IDS_MAX, Phase};
+use super::id_store::{IdRow, IdStore, Key, PAGED_KIND, Phase, encode_key, namespace_prefix};
 use super::{Call, Coordinator, Effect, Member, Requester, check_timeout, rows};
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::{
@@ -25,108 +26,98 @@ use api::producer_txn::{
 };
 use api::txn::{COORDINATORS, Outcome};
 use base::{NamespaceName, Now};
-use std::collections::BTreeMap;
+use sweep::{Sweeps, is_obsolete};
 use table::{Change, CorruptEntry};
 use tenancy::accounts::Accounts;
 
 /// After this epoch a producer gets a new id, as in Kafka.
 const EPOCH_MAX: u16 = if cfg!(test) { 20 } else { 32_766 };
-const REMOVED_AT_ONCE_MAX: usize = if cfg!(test) { 2 } else { 256 };
+/// Stored ids that one page of a listing covers.
+const LISTED_AT_ONCE_MAX: usize = if cfg!(test) { 3 } else { 2_000 };
 
 /// The transactional ids of one coordinator.
 #[derive(Debug)]
 pub struct Producers {
     ids: IdStore,
-    /// Ids of deleted namespaces that are still to be removed. No list is empty.
-    deleted: BTreeMap<NamespaceName, Vec<Key>>,
+    sweeps: Sweeps,
 }
 
 impl Producers {
+    /// `revision` is the newest known metadata revision, which the rows of older versions get.
+    ///
     /// # Errors
     /// A row cannot be read.
-    pub fn open(coordinator: &mut Coordinator, accounts: Accounts) -> Result<Self, CorruptEntry> {
+    pub fn open(
+        coordinator: &mut Coordinator,
+        accounts: Accounts,
+        revision: u64,
+        now: Now,
+    ) -> Result<Self, CorruptEntry> {
         coordinator.unfinished.values_mut().for_each(|txn| txn.charge_all(&accounts));
         coordinator.accounts = accounts.clone();
-        let ids = IdStore::open(&coordinator.table, accounts)?;
-        ids.rows().for_each(|row| apply_decision(row, coordinator)); // I2
-        Ok(Self { ids, deleted: BTreeMap::new() })
-    }
-
-    /// Finds the namespaces that were deleted while the coordinator was not loaded. `revision` is the newest known one.
-    pub fn check_namespaces(&mut self, revision: u64, deleted_up_to: impl Fn(&NamespaceName) -> u64) {
-        self.ids.set_missing_revisions(revision);
-        for namespace in self.ids.namespaces().cloned().collect::<Vec<_>>() {
-            self.mark_deleted(&namespace, deleted_up_to(&namespace));
+        let mut ids = IdStore::new(accounts);
+        if coordinator.own_log.is_none() {
+            ids.set_missing_revision(revision, now.wall_ms);
         }
-    }
-
-    /// Marks the namespace's ids from metadata revisions up to this one for [`Self::remove_deleted`].
-    pub fn mark_deleted(&mut self, namespace: &NamespaceName, revision: u64) {
-        let is_old = |row: &IdRow| row.revision.is_some_and(|own| (1..=revision).contains(&own));
-        let keys: Vec<_> =
-            self.ids.of_namespace(namespace).filter(|(_, row)| is_old(row)).map(|(key, _)| key.clone()).collect();
-        if !keys.is_empty() {
-            self.deleted.insert(namespace.clone(), keys);
+        // I2. A page is written after the decisions of its rows, so only a changed row can lack its decision.
+        let mut undecided = Vec::new();
+        for (key, value) in coordinator.table.changed_rows(&[PAGED_KIND]) {
+            let (_, row) = ids.decode(key, value)?;
+            undecided.extend(coordinator.unfinished.contains_key(&row.txn).then_some(row));
         }
+        undecided.iter().for_each(|row| apply_decision(row, coordinator));
+        Ok(Self { ids, sweeps: Sweeps::new(now.mono) })
     }
 
-    /// The namespaces that have loaded ids although they are suspended, or unloaded ones although they are not.
-    pub fn misplaced(&self, is_suspended: impl Fn(&NamespaceName) -> bool) -> Vec<NamespaceName> {
-        let resumed = self.ids.unloaded().filter(|namespace| !is_suspended(namespace));
-        self.ids.namespaces().filter(|namespace| is_suspended(namespace)).chain(resumed).cloned().collect()
-    }
-
-    /// Frees most of the memory of a namespace's idle ids. Its next request loads them again.
-    pub fn unload(&mut self, namespace: &NamespaceName, coordinator: &Coordinator) {
-        if !self.deleted.contains_key(namespace) {
-            self.ids.unload(namespace, |row| !coordinator.unfinished.contains_key(&row.txn));
+    /// Whether the rows that a request needs are in memory. If not, it waits for the table's next round.
+    ///
+    /// It must precede [`Self::pass_on`] and [`Self::handle`]. The namespace's ids up to the revision `deleted_up_to` are void (I5).
+    ///
+    /// # Errors
+    /// The id's row cannot be read.
+    pub fn fetch(
+        &mut self,
+        call: &ProducerCall,
+        coordinator: &mut Coordinator,
+        deleted_up_to: u64,
+        now: Now,
+    ) -> Result<bool, BrokerError> {
+        let key = key_of(call);
+        if matches!(call.op, ProducerOp::List { .. }) {
+            return Ok(coordinator.table.scan(&namespace_prefix(&key.0), &encode_key(&key), 0).is_some());
         }
-    }
-
-    /// Undoes [`Self::unload`]. It must precede [`Self::mark_deleted`].
-    pub fn load(&mut self, namespace: &NamespaceName, coordinator: &Coordinator) {
-        self.ids.load(namespace, &coordinator.table);
-    }
-
-    /// Removes a few marked ids. Call it again when that is durable.
-    pub fn remove_deleted(&mut self, coordinator: &mut Coordinator) {
-        let Some((namespace, mut keys)) = self.deleted.pop_first() else { return };
-        self.remove(&keys.split_off(keys.len().saturating_sub(REMOVED_AT_ONCE_MAX)), coordinator);
-        if !keys.is_empty() {
-            self.deleted.insert(namespace, keys);
+        if !coordinator.table.fetch_key(&encode_key(&key)) {
+            return Ok(false);
         }
-    }
-
-    fn remove(&mut self, keys: &[Key], coordinator: &mut Coordinator) {
-        for key in keys {
-            if let Some(row) = self.ids.get(key).filter(|row| row.phase == Phase::Begun) {
-                abort(row, coordinator);
-            }
-            self.ids.remove(key, &mut coordinator.table);
+        let row = self.ids.read(&key, &coordinator.table).map_err(|error| unreadable(&key.0, error))?;
+        if let Some(row) = row {
+            self.remove_if_obsolete(&key, &row, coordinator, deleted_up_to, now);
         }
+        Ok(true)
     }
 
     /// Aborts a namespace's open transactions, as an operator would (I3).
-    pub fn abort_open(&self, namespace: &NamespaceName, coordinator: &mut Coordinator) {
-        for (_, row) in self.ids.of_namespace(namespace).filter(|(_, row)| row.phase == Phase::Begun) {
-            abort(row, coordinator);
+    pub fn abort_open(namespace: &NamespaceName, coordinator: &mut Coordinator) {
+        let of_producers = coordinator.unfinished.values().filter(|txn| txn.header.producer.is_some());
+        let own = of_producers.filter(|txn| txn.namespaces().any(|own| own == namespace));
+        for key in own.map(|txn| txn.key).collect::<Vec<_>>() {
+            decide(key, Some(Outcome::Abort), coordinator);
         }
     }
 
     /// Returns the response, unless that follows as an effect of the coordinator.
-    pub fn handle(&mut self, call: &ProducerCall, coordinator: &mut Coordinator, now: Now) -> Option<ProducerOutcome> {
+    pub fn handle(
+        &mut self,
+        call: &ProducerCall,
+        coordinator: &mut Coordinator,
+        deleted_up_to: u64,
+        now: Now,
+    ) -> Option<ProducerOutcome> {
         if let Err(error) = coordinator.check_backlog() {
             return Some(Err(error));
         }
-        self.load(&call.namespace, coordinator);
-        if let Some(keys) = self.deleted.remove(&call.namespace) {
-            self.remove(&keys, coordinator); // I5
-        }
-        self.ids.expire(now.wall_ms, |row| !coordinator.unfinished.contains_key(&row.txn), &mut coordinator.table);
         let key = key_of(call);
-        if let Err(error) = self.adopt(call, coordinator) {
-            return Some(Err(error));
-        }
+        self.adopt(call, coordinator);
         let mut request = Request { call, key, ids: &mut self.ids, coordinator, now };
         let result = match &call.op {
             ProducerOp::Init { timeout_ms, current } => request.init(*timeout_ms, *current),
@@ -138,7 +129,7 @@ impl Producers {
                 request.end(*producer, if *commits { Outcome::Commit } else { Outcome::Abort }, *bumps_epoch)
             }
             ProducerOp::Describe => return Some(request.describe()),
-            ProducerOp::List { .. } => return Some(Ok(request.list())),
+            ProducerOp::List { .. } => return Some(request.list(deleted_up_to)),
         };
         if let Err(error) = result {
             // Most errors stop the producer, so a coordinator that was replaced without noticing must not send them.
@@ -154,20 +145,24 @@ fn key_of(call: &ProducerCall) -> Key {
     (call.namespace.clone(), call.transactional_id.as_str().into())
 }
 
-fn make_room(ids: &mut IdStore, namespace: &NamespaceName, coordinator: &mut Coordinator) -> Result<(), BrokerError> {
-    let Coordinator { unfinished, table, own_log, .. } = coordinator;
-    // A transaction log stands for all coordinators of a region.
-    let ids_max = NAMESPACE_IDS_MAX * if own_log.is_some() { COORDINATORS } else { 1 };
-    ids.make_room((namespace, ids_max), |row| !unfinished.contains_key(&row.txn), table)
+fn unreadable(namespace: &NamespaceName, error: CorruptEntry) -> BrokerError {
+    let text =
+        format!("a transactional id of {namespace} cannot be read: {error}; run the newest version on every node");
+    (ErrorCode::Storage, text)
 }
 
 fn abort(row: &IdRow, coordinator: &mut Coordinator) {
-    apply_decision(&IdRow { phase: Phase::Initialized { by: None }, ..row.clone() }, coordinator);
+    decide(row.txn, Some(Outcome::Abort), coordinator);
 }
 
 fn apply_decision(row: &IdRow, coordinator: &mut Coordinator) {
-    let Some(mut txn) = coordinator.take(row.txn) else { return };
-    if let (None, Some(outcome)) = (txn.header.outcome, row.decision()) {
+    decide(row.txn, row.decision(), coordinator);
+}
+
+/// Gives a transaction this outcome, unless it has one.
+fn decide(key: u64, outcome: Option<Outcome>, coordinator: &mut Coordinator) {
+    let Some(mut txn) = coordinator.take(key) else { return };
+    if let (None, Some(outcome)) = (txn.header.outcome, outcome) {
         coordinator.decide(&mut txn, outcome);
     }
     coordinator.keep(txn);
@@ -191,8 +186,8 @@ impl Request<'_> {
     }
 
     fn row(&self) -> Result<IdRow, BrokerError> {
-        match self.ids.get(&self.key) {
-            Some(row) if self.may_use(row) => Ok(row.clone()),
+        match self.ids.get(&self.key, &self.coordinator.table) {
+            Some(row) if self.may_use(&row) => Ok(row),
             Some(_) => Err(self.error(ErrorCode::Unauthorized, "belongs to another role: use another id")),
             None => {
                 Err(self
@@ -253,12 +248,14 @@ impl Request<'_> {
 
     fn init(&mut self, timeout_ms: u64, by: Option<ProducerEpoch>) -> Result<(), BrokerError> {
         check_timeout(timeout_ms)?;
-        let old = self.ids.get(&self.key).map(|_| self.row()).transpose()?;
+        let old = self.ids.get(&self.key, &self.coordinator.table).map(|_| self.row()).transpose()?;
         match (&old, by) {
-            (None, _) => {
-                self.ids.check_quota(&self.key.0, self.now.mono)?;
-                make_room(self.ids, &self.key.0, self.coordinator)?;
+            (None, _) if self.coordinator.table.is_congested() => {
+                return Err(
+                    self.error(ErrorCode::TooMany, "is new, and the coordinator is still storing others: try again")
+                );
             }
+            (None, _) => self.ids.check_quota(&self.key.0, self.now.mono)?,
             (Some(old), _) if self.is_lost(old) => (),
             (Some(old), Some(current)) if current != old.producer => match old.phase {
                 Phase::Initialized { by: first } if first == by => return self.conclude(old.clone()),
@@ -287,7 +284,6 @@ impl Request<'_> {
             revision,
             tenure,
             is_handed_over: false,
-            begun_on: None,
         })
     }
 
@@ -300,9 +296,11 @@ impl Request<'_> {
             return Err(self.error(ErrorCode::TooMany, "is still ending its previous transaction: try again")); // I1
         } else {
             let (txn, _) = self.coordinator.create(self.call.role.clone(), Some(producer), row.timeout_ms, self.now)?;
-            let begun_on = (!is_implicit).then_some((self.call.reply_to.node, self.call.reply_to.conn));
-            row = IdRow { phase: Phase::Begun, txn: txn.sequence, used_ms: self.now.wall_ms, begun_on, ..row };
-            self.store(row.clone());
+            if let Some(begun) = self.coordinator.unfinished.get_mut(&txn.sequence) {
+                begun.begun_on = (!is_implicit).then_some((self.call.reply_to.node, self.call.reply_to.conn));
+            }
+            row = IdRow { phase: Phase::Begun, txn: txn.sequence, used_ms: self.now.wall_ms, ..row };
+            self.store(&row);
         }
         // The caller's right to the id is checked above.
         let call =
@@ -324,7 +322,8 @@ impl Request<'_> {
             _ => self.check_epoch(&row, producer)?,
         }
         let ReplyTo { node, conn, .. } = self.call.reply_to;
-        let is_older = row.begun_on.is_some_and(|begun_on| begun_on.0 == node && begun_on.1 > conn);
+        let begun_on = self.coordinator.unfinished.get(&row.txn).and_then(|txn| txn.begun_on);
+        let is_older = begun_on.is_some_and(|begun_on| begun_on.0 == node && begun_on.1 > conn);
         match (row.phase, outcome) {
             (Phase::Begun, _) if !bumps_epoch && is_older => {
                 return Err(self.error(ErrorCode::TxnConflict, "began its transaction on a newer connection")); // I4
@@ -347,7 +346,7 @@ impl Request<'_> {
     }
 
     /// Writes the row. Responses about its transaction wait for it too.
-    fn store(&mut self, row: IdRow) -> table::Version {
+    fn store(&mut self, row: &IdRow) -> table::Version {
         let txn = self.coordinator.unfinished.get_mut(&row.txn);
         let version = self.ids.put(&self.key, row, &mut self.coordinator.table);
         if let Some(txn) = txn {
@@ -359,7 +358,7 @@ impl Request<'_> {
     /// Stores a row that ends its transaction, and responds once every topic has applied the outcome.
     fn conclude(&mut self, mut row: IdRow) -> Result<(), BrokerError> {
         row.used_ms = self.now.wall_ms;
-        let version = self.store(row.clone());
+        let version = self.store(&row);
         let to = Requester::Producer(self.call.reply_to, row.producer);
         apply_decision(&row, self.coordinator); // I2
         if let Some(txn) = self.coordinator.unfinished.get_mut(&row.txn) {
@@ -377,9 +376,27 @@ impl Request<'_> {
         Ok(ProducerReply::Ids(vec![TransactionalIdInfo { topics, ..self.info(&self.key, &row) }]))
     }
 
-    fn list(&self) -> ProducerReply {
-        let shown = self.ids.of_namespace(&self.key.0).filter(|(_, row)| self.may_use(row));
-        ProducerReply::Ids(shown.map(|(key, row)| self.info(key, row)).collect())
+    /// The ids from the request's own on, as far as they are in memory.
+    fn list(&mut self, deleted_up_to: u64) -> ProducerOutcome {
+        let prefix = namespace_prefix(&self.key.0);
+        let mut next = Some(encode_key(&self.key));
+        let mut ids = Vec::new();
+        let mut room = LISTED_AT_ONCE_MAX;
+        while room > 0
+            && let Some(scanned) = next.as_ref().and_then(|from| self.coordinator.table.scan(&prefix, from, room))
+        {
+            room -= scanned.rows.len().max(1);
+            for (key, value) in &scanned.rows {
+                let (key, row) = self.ids.decode(key, value).map_err(|error| unreadable(&self.key.0, error))?;
+                if self.may_use(&row) && !is_obsolete(&row, self.coordinator, deleted_up_to, self.now) {
+                    ids.push(self.info(&key, &row));
+                }
+            }
+            next = scanned.next;
+        }
+        // A page starts at a key that a row has had, so this is valid text.
+        let next = next.map(|key| String::from_utf8_lossy(&key[prefix.len()..]).into_owned());
+        Ok(ProducerReply::Listed { ids, next })
     }
 
     fn info(&self, key: &Key, row: &IdRow) -> TransactionalIdInfo {

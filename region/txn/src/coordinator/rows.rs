@@ -7,7 +7,7 @@
 //! | `t`, key, a [`Member`] as JSON | `d` if it is delegated, and otherwise empty |
 //! | `r` | only in the log (`crate::redo`) |
 //! | `o`, block number | outcomes (`outcomes`) |
-//! | `i`, namespace, id | a transactional id (`id_store`) |
+//! | `i`, namespace, id | a transactional id (`id_store`); these rows are paged |
 //!
 //! Numbers are big-endian u64. A sequence number has the region's number in bits 45–52, so it is safe in JSON. A transaction's *key* is its
 //! sequence number. For one of another coordinator, the top byte has that coordinator's number plus 1.

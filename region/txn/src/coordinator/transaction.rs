@@ -52,6 +52,8 @@ pub(super) struct Transaction {
     pub created: Version,
     pub expires: Mono,
     pub member_bytes: u64,
+    /// The node and its connection on which a transactional producer began it explicitly. It is not stored.
+    pub begun_on: Option<(base::NodeId, u64)>,
     members: BTreeSet<Member>,
     /// One for each member, to the tenant of its topic. The first also covers the transaction.
     charges: Vec<Charge>,
@@ -81,6 +83,7 @@ impl Transaction {
             created: version,
             expires: now.mono + Duration::from_millis(left_ms),
             member_bytes: 0,
+            begun_on: None,
             members: BTreeSet::new(),
             charges: Vec::new(),
             registered: BTreeSet::new(),

@@ -10,10 +10,9 @@
 //!
 //! **Tests**  `tests.rs`; `chaos/live/python/geo/conversion.py`.
 
-use super::{Producers, key_of, make_room};
+use super::{Producers, key_of};
 use crate::coordinator::id_store::IdRow;
 use crate::coordinator::{Coordinator, OwnLog};
-use api::event::BrokerError;
 use api::producer_txn::{Handover, ProducerCall, ProducerOp};
 use api::txn::{TxnMessage, coordinator_for};
 use api::txn_log;
@@ -32,9 +31,9 @@ impl Producers {
         if call.handover.is_some() || matches!(call.op, ProducerOp::List { .. }) {
             return None;
         }
-        self.load(&call.namespace, coordinator);
         let key = key_of(call);
-        let row = self.ids.get(&key);
+        let row = self.ids.get(&key, &coordinator.table);
+        let row = row.as_ref();
         if !has_log {
             if row.is_some_and(|row| row.is_handed_over) {
                 self.ids.remove(&key, &mut coordinator.table); // I3
@@ -47,11 +46,10 @@ impl Producers {
         }
 
         let Some(OwnLog { copies, .. }) = &coordinator.own_log else {
-            let row = row.filter(|_| !self.deleted.contains_key(&call.namespace));
             let handover = Handover { row: row.and_then(|row| serde_json::to_string(row).ok()) };
             // The row stays, because this message may be lost.
             if let Some(row) = row.filter(|row| !row.is_handed_over).cloned() {
-                self.ids.put(&key, IdRow { is_handed_over: true, ..row }, &mut coordinator.table);
+                self.ids.put(&key, &IdRow { is_handed_over: true, ..row }, &mut coordinator.table);
             }
             let call = ProducerCall { handover: Some(Box::new(handover)), ..call.clone() };
             return TxnMessage::request(txn_log::COORDINATOR, &call.namespace.clone(), call); // I2
@@ -65,26 +63,18 @@ impl Producers {
     }
 
     /// Stores the row that a request carries, unless the log has a newer one.
-    ///
-    /// # Errors
-    /// The log has no room for it.
-    pub(super) fn adopt(&mut self, call: &ProducerCall, coordinator: &mut Coordinator) -> Result<(), BrokerError> {
+    pub(super) fn adopt(&mut self, call: &ProducerCall, coordinator: &mut Coordinator) {
         let text = call.handover.as_ref().and_then(|handover| handover.row.as_deref());
-        let Some(row) = text.and_then(|text| serde_json::from_str::<IdRow>(text).ok()) else { return Ok(()) };
+        let Some(row) = text.and_then(|text| serde_json::from_str::<IdRow>(text).ok()) else { return };
         let key = key_of(call);
         let tenure = coordinator.tenure();
-        match self.ids.get(&key) {
-            Some(own) if own.tenure >= tenure || own.used_ms > row.used_ms => return Ok(()),
-            Some(own) if coordinator.unfinished.contains_key(&own.txn) => return Ok(()),
-            Some(_) => (),
-            None => make_room(&mut self.ids, &call.namespace, coordinator)?,
+        match self.ids.get(&key, &coordinator.table) {
+            Some(own) if own.tenure >= tenure || own.used_ms > row.used_ms => return,
+            Some(own) if coordinator.unfinished.contains_key(&own.txn) => return,
+            Some(_) | None => (),
         }
         // The number of its last transaction means nothing here.
-        self.ids.put(
-            &key,
-            IdRow { txn: 0, revision: None, tenure, is_handed_over: false, ..row },
-            &mut coordinator.table,
-        );
-        Ok(())
+        let adopted = IdRow { txn: 0, revision: None, tenure, is_handed_over: false, ..row };
+        self.ids.put(&key, &adopted, &mut coordinator.table);
     }
 }

@@ -1,16 +1,16 @@
-//! Transactional ids on a coordinator whose log and topics are played by the tests.
+//! Transactional ids on a coordinator whose log and topics are played by the tests. Its table has no budget, so every id is evicted at once.
 
 mod random;
 
 use super::*;
-use crate::coordinator::id_store::{EXPIRY_MS, NAMESPACE_IDS_MAX};
+use crate::coordinator::id_store::EXPIRY_MS;
 use api::producer_txn::ReplyTo;
 use api::txn::{Signal, TxnMessage};
 use base::{Mono, NamespaceName, NodeId, RegionId, SubscriptionName, TopicName, TxnId};
-use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use table::Table;
+use table::{MemoryLog, Table};
+use tenancy::accounts::AccountQuotas;
 
 type Op = ProducerOp<(TopicName, Option<SubscriptionName>)>;
 
@@ -32,7 +32,10 @@ fn end(producer: ProducerEpoch, commits: bool, bumps_epoch: bool) -> Op {
 struct Fixture {
     coordinator: Coordinator,
     producers: Producers,
-    log: Vec<Bytes>,
+    log: MemoryLog,
+    accounts: Accounts,
+    /// The ids up to this metadata revision are those of a deleted namespace.
+    deleted_up_to: u64,
     now: Now,
     /// The sender of the next request.
     caller: ProducerCall,
@@ -43,19 +46,21 @@ struct Fixture {
     committed: BTreeSet<(u64, TopicName)>,
 }
 
-fn open(log: &[Bytes], now: Now) -> (Coordinator, Producers) {
-    let mut table = Table::new(2_000);
-    log.iter().for_each(|entry| table.replay(entry).unwrap());
+fn open(log: &MemoryLog, accounts: &Accounts, now: Now) -> (Coordinator, Producers) {
+    let mut table = log.replay(Table::paged(2_000, PAGED_KIND));
+    table.set_budget(0);
     let mut coordinator = Coordinator::open(2, RegionId(7), table, now).unwrap();
     coordinator.handle_durable(now, |_| false);
-    let producers = Producers::open(&mut coordinator, Default::default()).unwrap();
+    let producers = Producers::open(&mut coordinator, accounts.clone(), 10, now).unwrap();
     (coordinator, producers)
 }
 
 impl Fixture {
     fn new() -> Self {
         let now = Now { mono: Mono(1), wall_ms: 1_800_000_000_000 };
-        let (coordinator, producers) = open(&[], now);
+        let log = MemoryLog::default();
+        let accounts = Accounts::default();
+        let (coordinator, producers) = open(&log, &accounts, now);
         let caller = ProducerCall {
             handover: None,
             reply_to: ReplyTo { node: NodeId(1), conn: 1, request_id: 0 },
@@ -66,26 +71,86 @@ impl Fixture {
             is_privileged: false,
             op: INIT,
         };
-        let (log, responses, network, open, committed) = Default::default();
-        Self { coordinator, producers, log, now, caller, responses, network, open, committed }
+        let (responses, network, open, committed) = Default::default();
+        Self {
+            coordinator,
+            producers,
+            log,
+            accounts,
+            deleted_up_to: 0,
+            now,
+            caller,
+            responses,
+            network,
+            open,
+            committed,
+        }
     }
 
     fn restart(&mut self) {
-        (self.coordinator, self.producers) = open(&self.log, self.now);
+        (self.coordinator, self.producers) = open(&self.log, &self.accounts, self.now);
     }
 
     fn send(&mut self, request_id: u64, op: Op) {
         self.caller.reply_to.request_id = request_id;
         self.caller.op = op;
-        assert_eq!(self.producers.handle(&self.caller, &mut self.coordinator, self.now), None);
+        assert_eq!(self.handle(), None);
+    }
+
+    fn handle(&mut self) -> Option<ProducerOutcome> {
+        self.fetch(&self.caller.clone());
+        self.producers.handle(&self.caller, &mut self.coordinator, self.deleted_up_to, self.now)
+    }
+
+    fn fetch(&mut self, call: &ProducerCall) {
+        while !self.producers.fetch(call, &mut self.coordinator, self.deleted_up_to, self.now).unwrap() {
+            assert!(self.log.read(&mut self.coordinator.table));
+        }
     }
 
     fn store(&mut self) {
-        while let Some(entry) = self.coordinator.table.take_entry() {
-            self.log.push(entry.bytes);
-            self.coordinator.table.confirm(entry.version);
-            self.coordinator.handle_durable(self.now, |_| false);
+        loop {
+            self.coordinator.table.begin_round();
+            while let Some(entry) = self.coordinator.table.take_entry() {
+                self.log.append(entry, &mut self.coordinator.table);
+                self.coordinator.handle_durable(self.now, |_| false);
+            }
+            if !self.log.read(&mut self.coordinator.table) {
+                return self.coordinator.table.evict();
+            }
         }
+    }
+
+    /// Handles one slice of the running sweeps.
+    fn sweep_once(&mut self) {
+        while self.log.read(&mut self.coordinator.table) {}
+        self.producers.sweep(&mut self.coordinator, true, &|_| self.deleted_up_to, self.now);
+    }
+
+    fn sweep(&mut self) {
+        self.sweep_once();
+        while self.producers.sweeps.is_running() {
+            self.sweep_once();
+        }
+        self.settle();
+    }
+
+    /// The number of ids in the log.
+    fn stored_ids(&self) -> usize {
+        self.log.replay(Table::new(2_000)).rows(&[PAGED_KIND]).count()
+    }
+
+    fn list(&mut self) -> Vec<String> {
+        let mut names = Vec::new();
+        let mut from = Some(String::new());
+        self.caller.op = Op::List { coordinator: 2 };
+        while let Some(id) = from {
+            self.caller.transactional_id = id;
+            let Some(Ok(ProducerReply::Listed { ids, next })) = self.handle() else { panic!("no page") };
+            names.extend(ids.into_iter().map(|info| info.transactional_id));
+            from = next;
+        }
+        names
     }
 
     fn execute(&mut self) {
@@ -160,13 +225,12 @@ fn handover_an_id_moves_to_the_transaction_log_once_its_open_transaction_has_end
     let copies = tenancy::LogCopies { earlier_ids_until_ms: u64::MAX, ..Default::default() };
     let own = crate::coordinator::OwnLog { namespace: log.caller.namespace.clone(), copies };
     log.coordinator = Coordinator::open_log(own, RegionId(7), Table::new(2_000), log.now).unwrap();
-    let passed_on = |fixture: &mut Fixture, call: &ProducerCall| match fixture
-        .producers
-        .pass_on(call, true, &mut fixture.coordinator, fixture.now)?
-        .signal
-    {
-        Signal::Request(call) => Some(*call),
-        other => panic!("{other:?}"),
+    let passed_on = |fixture: &mut Fixture, call: &ProducerCall| {
+        fixture.fetch(call);
+        match fixture.producers.pass_on(call, true, &mut fixture.coordinator, fixture.now)?.signal {
+            Signal::Request(call) => Some(*call),
+            other => panic!("{other:?}"),
+        }
     };
 
     let commit = ProducerCall { op: end(producer, true, false), ..log.caller.clone() };
@@ -182,6 +246,7 @@ fn handover_an_id_moves_to_the_transaction_log_once_its_open_transaction_has_end
     assert_eq!(log.call(add(producer, "a")), Ok(producer));
 
     // The namespace has lost its protection, and its log is in another region.
+    region.fetch(&commit);
     assert!(region.producers.pass_on(&commit, false, &mut region.coordinator, region.now).is_none());
     assert_ne!(region.call(INIT).unwrap().id, producer.id, "I3");
 }
@@ -193,21 +258,27 @@ fn i5_a_namespace_loses_its_ids_only_once_its_deletion_is_known() {
         fixture.caller.transactional_id = id.to_string();
         fixture.begin();
     }
-    for (revision, left) in [(9, 5), (10, 5 - REMOVED_AT_ONCE_MAX)] {
-        fixture.restart();
-        fixture.producers.check_namespaces(revision, |_| revision);
-        fixture.producers.remove_deleted(&mut fixture.coordinator);
-        fixture.settle();
-        assert_eq!([fixture.producers.ids.rows().count(), fixture.open.len()], [left; 2]);
-    }
+    fixture.restart();
+    fixture.deleted_up_to = 9;
+    fixture.sweep();
+    assert_eq!([fixture.stored_ids(), fixture.open.len()], [5; 2]);
+
+    // A later namespace of that name does not wait for the sweep.
+    fixture.deleted_up_to = 11;
+    assert!(fixture.list().is_empty());
     fixture.caller.transactional_id = "0".to_owned();
     fixture.caller.revision = Some(12);
     assert_eq!(fixture.call(INIT).unwrap().epoch, 0);
+    assert_eq!([fixture.stored_ids(), fixture.open.len()], [5, 4]);
+
+    fixture.producers.mark_deleted(&fixture.caller.namespace, 11, fixture.now.mono);
+    fixture.sweep();
+    assert_eq!(fixture.stored_ids(), 1);
     assert!(fixture.open.is_empty() && fixture.committed.is_empty());
     fixture.restart();
-    fixture.producers.check_namespaces(12, |_| 11);
-    fixture.producers.remove_deleted(&mut fixture.coordinator);
-    assert_eq!(fixture.producers.ids.rows().count(), 1);
+    fixture.deleted_up_to = 12;
+    fixture.sweep();
+    assert_eq!(fixture.stored_ids(), 0);
 }
 
 #[test]
@@ -249,7 +320,8 @@ fn i2_the_row_decides_if_a_crash_loses_the_decision() {
     // The id's row fills the entry, so the decision is in the next one.
     fixture.coordinator.table.write(&[Change::Put(b"z", &vec![0; table::ENTRY_BYTES - 50])]);
     fixture.send(0, end(producer, true, true));
-    fixture.log.push(fixture.coordinator.table.take_entry().unwrap().bytes);
+    let with_row = fixture.coordinator.table.take_entry().unwrap();
+    fixture.log.append(with_row, &mut fixture.coordinator.table);
     assert!(!fixture.coordinator.table.take_entry().unwrap().starts_snapshot);
     fixture.restart();
     fixture.settle();
@@ -292,24 +364,58 @@ fn an_id_belongs_to_its_role_and_namespace() {
 }
 
 #[test]
-fn idle_ids_are_evicted_from_the_largest_namespace_and_expire() {
+fn idle_ids_stay_in_the_log_until_they_expire() {
     let mut fixture = Fixture::new();
     let producer = fixture.begin();
-    let busy = fixture.caller.clone();
-    for (namespace, kept) in [("public/default", NAMESPACE_IDS_MAX), ("acme/orders", 7)] {
-        fixture.caller.namespace = NamespaceName::parse(namespace).unwrap();
-        for number in 0..30 {
-            fixture.caller.transactional_id = number.to_string();
-            fixture.advance(1);
-            fixture.call(INIT).unwrap();
-        }
-        fixture.restart();
-        assert_eq!(fixture.producers.ids.of_namespace(&fixture.caller.namespace).count(), kept);
-    }
-    fixture.caller = busy;
     fixture.call(end(producer, true, false)).unwrap();
-    fixture.advance(EXPIRY_MS + 1);
-    assert_eq!(fixture.call(add(producer, "a")), Err(ErrorCode::TxnNotFound));
+    let stopped = fixture.caller.clone();
+    let mut names: Vec<String> = (0..200).map(|number| number.to_string()).collect();
+    for name in &names {
+        fixture.caller.transactional_id.clone_from(name);
+        fixture.call(INIT).unwrap();
+    }
     fixture.restart();
-    assert_eq!(fixture.producers.ids.rows().count(), 0);
+    assert_eq!(fixture.coordinator.table.changed_rows(&[PAGED_KIND]).count(), 0);
+    names.push(stopped.transactional_id.clone());
+    names.sort();
+    assert_eq!(fixture.list(), names);
+    fixture.caller = stopped;
+    assert_eq!(fixture.call(end(producer, true, false)), Ok(producer));
+
+    fixture.advance(EXPIRY_MS);
+    fixture.sweep();
+    assert_eq!(fixture.stored_ids(), 201);
+    fixture.advance(1);
+    assert_eq!(fixture.call(add(producer, "a")), Err(ErrorCode::TxnNotFound));
+    assert_eq!(fixture.producers.next_deadline(), Some(fixture.producers.sweeps.start_at));
+    fixture.advance(u64::try_from(sweep::SWEEP_INTERVAL.as_millis()).unwrap());
+    fixture.sweep();
+    assert_eq!((fixture.stored_ids(), fixture.producers.next_deadline()), (0, None));
+}
+
+#[test]
+fn stored_ids_count_towards_the_storage_quota_also_after_a_restart() {
+    let mut fixture = Fixture::new();
+    let account = fixture.accounts.of(fixture.caller.namespace.tenant());
+    account.configure(Some(AccountQuotas { stored_bytes_max: 10 * 202, ..AccountQuotas::default() }));
+    let init = |fixture: &mut Fixture, number: usize| {
+        fixture.caller.transactional_id = format!("{number:02}");
+        fixture.call(INIT).map(|_| ())
+    };
+    for number in 1..=8 {
+        assert_eq!(init(&mut fixture, number), Ok(()));
+    }
+    // The first sweep has passed one of these ids, and has yet to reach the other.
+    fixture.restart();
+    fixture.sweep_once();
+    fixture.sweep_once();
+    assert_eq!([0, 9].map(|number| init(&mut fixture, number)), [Ok(()); 2]);
+    fixture.sweep();
+    assert_eq!([10, 5].map(|number| init(&mut fixture, number)), [Err(ErrorCode::BacklogQuotaExceeded), Ok(())]);
+
+    fixture.advance(EXPIRY_MS + 1);
+    assert_eq!(init(&mut fixture, 0), Ok(()), "it replaces an expired id");
+    assert_eq!(init(&mut fixture, 10), Err(ErrorCode::BacklogQuotaExceeded));
+    fixture.sweep();
+    assert_eq!(init(&mut fixture, 10), Ok(()));
 }
