@@ -157,13 +157,31 @@ fn described(group: GroupDescription) -> DescribedGroup {
         .with_members(members.collect())
 }
 
+/// Appends the groups after this name, a page at a time.
+fn list_after(scope: Scope, after: &str, mut found: Vec<GroupDescription>) -> Task<Result<GroupReply, GroupError>> {
+    let is_first_page = after.is_empty();
+    scope.group(after, GroupOp::List).then(move |outcome| {
+        let (groups, next) = match outcome {
+            Ok(GroupReply::Listed { groups, next }) => (groups, next),
+            other if is_first_page => return Task::Done(other),
+            // The coordinator has moved meanwhile, and a part of the groups must not pass for all.
+            _ => return Task::Done(Err(GroupError::Unavailable)),
+        };
+        found.extend(groups);
+        match next {
+            Some(next) => list_after(scope, &next, found),
+            None => Task::Done(Ok(GroupReply::Listed { groups: found, next })),
+        }
+    })
+}
+
 /// Clients ask every node and join the lists, so a node that is not the coordinator has an empty one.
 pub(crate) fn list(scope: &Scope, request: ListGroupsRequest) -> Task<ListGroupsResponse> {
     let passes =
         |filter: &[StrBytes], value| filter.is_empty() || filter.iter().any(|one| one.eq_ignore_ascii_case(value));
-    scope.group("", GroupOp::List).map(move |outcome| {
+    list_after(scope.clone(), "", Vec::new()).map(move |outcome| {
         let mut groups = match outcome {
-            Ok(GroupReply::Listed(groups)) => groups,
+            Ok(GroupReply::Listed { groups, .. }) => groups,
             Err(GroupError::Unavailable) => return ListGroupsResponse::default().with_error_code(group_code(&outcome)),
             _ => Vec::new(),
         };

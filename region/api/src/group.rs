@@ -76,6 +76,7 @@ pub enum GroupOp {
     /// For the admin API; the request's group is empty.
     Inspect(crate::group_admin::Selection),
     Describe,
+    /// A page of the groups whose names follow that of the request.
     List,
     Delete,
     Share(crate::share_group::ShareOp),
@@ -166,8 +167,11 @@ pub enum GroupReply {
     Inspected(crate::group_admin::GroupPage),
     /// A group that does not exist is [`GroupState::Dead`].
     Described(GroupDescription),
-    /// Without members.
-    Listed(Vec<GroupDescription>),
+    /// Without members. The listing continues after the name `next`, also after an empty page.
+    Listed {
+        groups: Vec<GroupDescription>,
+        next: Option<String>,
+    },
     Share(crate::share_group::ShareReply),
 }
 

@@ -45,8 +45,6 @@ pub(crate) struct Env<'a> {
     pub group: &'a str,
     pub catalog: &'a dyn Catalog,
     pub now: Mono,
-    /// Bytes by which the namespace's state may grow.
-    pub room: usize,
     pub account: Account,
     pub growth: Growth,
 }
@@ -96,7 +94,7 @@ impl ConsumerGroup {
 
     fn check_room(&self, growth: usize, env: &Env<'_>) -> Result<(), GroupError> {
         let fits = growth == 0
-            || (growth <= env.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()))
+            || (growth <= MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes())
                 && env.account.check(env.growth, env.now).is_ok());
         if fits { Ok(()) } else { Err(GroupError::Full) }
     }

@@ -14,14 +14,7 @@ pub(crate) fn handle(
     ids: &mut MemberIds,
     step: &mut Step,
 ) -> Outcome {
-    let env = Env {
-        group: name,
-        catalog,
-        now: step.now.mono,
-        room: step.room,
-        account: step.account.clone(),
-        growth: step.growth,
-    };
+    let env = Env { group: name, catalog, now: step.now.mono, account: step.account.clone(), growth: step.growth };
     let outcome = match (op, &mut group.consumer) {
         (GroupOp::Consumer(ConsumerOp::Describe), Some(own)) => {
             report::describe(own, &env).map(GroupReply::ConsumerGroup)

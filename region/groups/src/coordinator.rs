@@ -8,6 +8,10 @@
 
 #[cfg(test)]
 mod consumer_tests;
+mod floors;
+mod idle;
+#[cfg(test)]
+mod idle_tests;
 mod inspect;
 #[cfg(test)]
 mod migration_tests;
@@ -23,18 +27,19 @@ use crate::consumer_requests;
 use crate::fencing;
 use crate::group::{Group, Step};
 use crate::limits::{
-    EMPTY_RETENTION, EXISTING_GROUPS_RESERVE_BYTES, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX,
-    OFFSETS_RETENTION, OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX, WAITING_MAX,
+    EMPTY_RETENTION, ITEMS_MAX, NAME_BYTES_MAX, OFFSETS_RETENTION, OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX,
+    WAITING_MAX,
 };
 use crate::member::MemberIds;
 use crate::offsets::{Offsets, PendingOffsets, row_bytes};
-use crate::rows::{self, OffsetRow};
+use crate::rows;
 use crate::share::ShareGroups;
 use crate::{Catalog, Outcome, Requester};
 use api::group::consumer::ConsumerOp;
 use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState};
 use api::share_group::ShareOp;
 use base::{Mono, Now};
+use idle::IdleGroups;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::{Change, CorruptEntry, Table, Version};
@@ -60,8 +65,6 @@ struct Slot {
     offset_bytes: usize,
     /// The longest time that a commit has asked its offsets to be kept.
     retention: Duration,
-    /// Its part of the namespace's bytes.
-    charged: usize,
     member_bytes: usize,
     due: Option<Mono>,
     next_cleanup: Mono,
@@ -77,7 +80,6 @@ impl Slot {
             row_bytes,
             offset_bytes: 0,
             retention,
-            charged: 0,
             member_bytes: 0,
             due: None,
             next_cleanup,
@@ -86,6 +88,11 @@ impl Slot {
 
     fn extend_retention(&mut self, retention_ms: u64) {
         self.retention = Duration::from_millis(retention_ms).clamp(self.retention, OFFSETS_RETENTION_MAX);
+    }
+
+    /// The size of its members and offsets. The row keeps that of the last completed generation, also after members have left.
+    fn bytes(&self) -> usize {
+        self.member_bytes.max(self.row_bytes) + self.offset_bytes
     }
 
     fn exists(&self) -> bool {
@@ -111,11 +118,12 @@ struct Waiting {
 #[derive(Debug)]
 pub struct Coordinator {
     table: Table,
+    /// After a load, it lacks the groups that have only offsets until `idle` has counted those.
     groups: BTreeMap<String, Box<Slot>>,
+    idle: IdleGroups,
     pending: PendingOffsets,
     /// A transaction has stored offsets since replication last looked.
     has_txn_commits: bool,
-    bytes: usize,
     member_bytes: usize,
     memory: Charge,
     /// Members count as clients, so that a tenant at its limit can consume.
@@ -149,7 +157,7 @@ impl Coordinator {
             has_txn_commits: false,
             table,
             groups: BTreeMap::new(),
-            bytes: 0,
+            idle: IdleGroups::new(now.mono),
             member_bytes: 0,
             memory: Account::default().charge(MemoryKind::Groups, 0),
             member_memory: Account::default().charge(MemoryKind::Clients, 0),
@@ -162,6 +170,9 @@ impl Coordinator {
             responses: Vec::new(),
         };
         stored.into_iter().for_each(|(name, slot)| coordinator.keep(name, slot, now));
+        if !coordinator.table.has_pages() {
+            coordinator.survey(usize::MAX, now)?;
+        }
         Ok(coordinator)
     }
 
@@ -174,7 +185,8 @@ impl Coordinator {
 
     /// Reports the size of the groups to the account.
     pub fn charge_memory(&mut self) {
-        self.memory.set(self.table.memory_bytes() + (self.groups.len() + self.share.groups.len()) * GROUP_BYTES);
+        let groups_bytes = (self.groups.len() + self.share.groups.len()) * GROUP_BYTES;
+        self.memory.set(self.table.memory_bytes() + groups_bytes + self.idle.memory_bytes());
         self.memory.set_stored(self.table.row_bytes());
         self.member_memory.set(self.member_bytes + self.share.bytes);
     }
@@ -200,7 +212,7 @@ impl Coordinator {
         std::mem::take(&mut self.responses)
     }
 
-    /// Handles a request whose sender may use the group.
+    /// Handles a request whose sender may use the group, after [`Self::fetch`] has returned true.
     pub fn handle(&mut self, to: Requester, name: String, op: GroupOp, catalog: &dyn Catalog, now: Now) {
         if let Err(error) = self.admit(&name, &op, catalog) {
             return self.responses.push((to, Err(error)));
@@ -232,7 +244,7 @@ impl Coordinator {
                 if waits { &mut step.responses } else { &mut self.responses }.push((to, Ok(reply)));
             }
             GroupOp::Inspect(selection) => {
-                let page = inspect::page(self, &selection, catalog);
+                let page = inspect::page(self, &selection, catalog, now);
                 self.responses.push((to, Ok(GroupReply::Inspected(page))));
             }
             GroupOp::Heartbeat { member, generation } if is_classic => {
@@ -248,13 +260,7 @@ impl Coordinator {
                 let description = GroupDescription { state, ..slot.group.describe(&name) };
                 self.responses.push((to, Ok(GroupReply::Described(description))));
             }
-            GroupOp::List => {
-                // The request's own name may be that of a group, which is out of the map now.
-                let own = slot.exists().then_some((&name, &slot));
-                let shown = self.groups.iter().chain(own).filter(|(name, _)| catalog.may_use(name));
-                let list = shown.map(|(name, slot)| slot.group.summary(name)).chain(self.share.list(catalog)).collect();
-                self.responses.push((to, Ok(GroupReply::Listed(list))));
-            }
+            GroupOp::List => self.responses.push((to, Ok(inspect::list(self, &name, catalog)))),
             op @ (GroupOp::Commit { .. }
             | GroupOp::FetchOffsets { .. }
             | GroupOp::DeleteOffsets(_)
@@ -303,6 +309,9 @@ impl Coordinator {
             GroupOp::Heartbeat { .. } | GroupOp::Leave(_) | GroupOp::Describe => Ok(()),
             GroupOp::Consumer(ConsumerOp::Heartbeat(beat)) if beat.topics.is_none() && beat.regex.is_none() => Ok(()),
             _ if is_backlogged => Err(GroupError::Unavailable),
+            GroupOp::Commit { .. } if self.table.is_congested() && !self.groups.contains_key(name) => {
+                Err(GroupError::Unavailable)
+            }
             _ => Ok(()),
         }
     }
@@ -335,6 +344,7 @@ impl Coordinator {
                 let retention_ms = offsets.first().map_or(0, |(_, committed)| committed.retention_ms);
                 let (outcomes, new) = stored.check(offsets, &self.pending, step);
                 stored.store(&new);
+                self.idle.record_change(name);
                 if outcomes.iter().any(Result::is_ok) {
                     slot.group.used_ms = now.wall_ms;
                     slot.extend_retention(retention_ms);
@@ -367,19 +377,12 @@ impl Coordinator {
     /// Removes a group for one step, or makes a new one; [`Self::finish`] puts it back.
     fn take(&mut self, name: &str, now: Now) -> (Box<Slot>, Step) {
         let found = self.groups.remove(name);
-        let bytes_max = match found {
-            Some(_) => NAMESPACE_BYTES_MAX + EXISTING_GROUPS_RESERVE_BYTES,
-            None if self.groups.len() < GROUPS_MAX => NAMESPACE_BYTES_MAX,
-            None => 0,
-        };
-        let room = bytes_max.saturating_sub(self.bytes);
         let account = self.memory.account().clone();
         let growth = membership(found.is_some());
         let slot = found.unwrap_or_else(|| Slot::new(Group::default(), self.opened, 0));
-        self.bytes -= slot.charged;
         self.member_bytes -= slot.member_bytes;
         slot.due.map(|due| self.timers.remove(&(due, name.to_owned())));
-        (slot, Step { now, room, account, growth, responses: Vec::new(), must_store: false })
+        (slot, Step { now, account, growth, responses: Vec::new(), must_store: false })
     }
 
     fn finish(&mut self, name: String, mut slot: Box<Slot>, mut step: Step) {
@@ -391,6 +394,7 @@ impl Coordinator {
             let value = rows::encode_group(&slot.group);
             slot.row_bytes = row_bytes(&key, &value);
             unsaved.push((key, Some(value)));
+            self.idle.record_change(&name);
         }
         // One write, because an upgrade moves the members from the group's row to their own.
         let changes = unsaved
@@ -407,7 +411,7 @@ impl Coordinator {
         written += step
             .responses
             .iter()
-            .map(|(_, outcome)| consumer_requests::reply_bytes(outcome, slot.charged))
+            .map(|(_, outcome)| consumer_requests::reply_bytes(outcome, slot.bytes()))
             .sum::<usize>();
         self.defer(slot.version, step.responses, written); // I2, I4
         self.keep(name, slot, step.now);
@@ -417,11 +421,8 @@ impl Coordinator {
         if !slot.exists() {
             return;
         }
-        // The row keeps the size of the last completed generation, also after members have left.
         slot.member_bytes = slot.group.bytes();
         self.member_bytes += slot.member_bytes;
-        slot.charged = slot.member_bytes.max(slot.row_bytes) + slot.offset_bytes;
-        self.bytes += slot.charged;
         slot.due = slot.time_left(now).map(|left| now.mono + left).or_else(|| slot.group.next_deadline());
         self.timers.extend(slot.due.map(|due| (due, name.clone())));
         self.groups.insert(name, slot);
@@ -444,7 +445,8 @@ impl Coordinator {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        base::earliest(self.timers.first().map(|(due, _)| *due), self.share.next_deadline())
+        let timer = self.timers.first().map(|(due, _)| *due);
+        [timer, self.share.next_deadline(), self.idle.next_deadline()].into_iter().flatten().min()
     }
 
     /// Ends sessions and rebalances that have timed out, and deletes expired groups.
@@ -454,14 +456,26 @@ impl Coordinator {
         for _ in 0..DUE_AT_ONCE_MAX {
             let first = self.timers.first().filter(|(due, _)| *due <= now.mono && bytes < DUE_BYTES_MAX);
             let Some((_, name)) = first.cloned() else { return };
-            let (mut slot, mut step) = self.take(&name, now);
-            bytes += slot.charged;
-            match slot.time_left(now) {
-                Some(Duration::ZERO) => self.delete(&name, &mut slot),
-                _ => slot.group.on_deadline(&mut step),
+            let may_expire = self.groups.get(&name).is_some_and(|slot| slot.group.is_idle());
+            if may_expire && self.table.has_pages() {
+                self.timers.pop_first();
+                self.idle.add_expiring(name);
+            } else {
+                bytes += self.handle_timer(name, now);
             }
-            self.finish(name, slot, step);
         }
+    }
+
+    /// Returns the size of the group. The offsets of an idle one must have been fetched.
+    fn handle_timer(&mut self, name: String, now: Now) -> usize {
+        let (mut slot, mut step) = self.take(&name, now);
+        let bytes = slot.bytes();
+        match slot.time_left(now) {
+            Some(Duration::ZERO) => self.delete(&name, &mut slot),
+            _ => slot.group.on_deadline(&mut step),
+        }
+        self.finish(name, slot, step);
+        bytes
     }
 
     /// Ends the coordinator, and returns the remaining responses (I1).
@@ -480,6 +494,7 @@ fn membership(group_exists: bool) -> Growth {
     if group_exists { Growth::Client } else { Growth::Durable }
 }
 
+/// The groups that have a row of their own, without their offsets.
 fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap<String, Box<Slot>>> {
     let mut groups = BTreeMap::new();
     for (key, value) in table.rows(rows::GROUPS) {
@@ -495,14 +510,6 @@ fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap
             // The group has become a classic one, or an older version, which ignores these rows, has deleted it.
             None => _ = table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, &name))]),
         }
-    }
-    for (key, value) in table.rows(rows::OFFSETS) {
-        let slot =
-            groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::default(), version, 0));
-        slot.offset_bytes += row_bytes(key, value);
-        let row = OffsetRow::decode(value)?;
-        slot.group.used_ms = slot.group.used_ms.max(row.committed_ms);
-        slot.extend_retention(row.committed.retention_ms);
     }
     Some(groups)
 }

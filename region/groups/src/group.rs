@@ -25,8 +25,6 @@ use tenancy::accounts::{Account, Growth};
 #[derive(Debug)]
 pub(crate) struct Step {
     pub now: Now,
-    /// Bytes by which the namespace's state may grow.
-    pub room: usize,
     pub account: Account,
     /// What a new member of this group adds.
     pub growth: Growth,
@@ -86,7 +84,7 @@ impl Group {
 
     fn check_room(&self, before: usize, after: usize, step: &Step) -> Result<(), GroupError> {
         let growth = after.saturating_sub(before);
-        let fits = growth <= step.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()))
+        let fits = growth <= MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes())
             && (growth == 0 || step.account.check(step.growth, step.now.mono).is_ok());
         if fits { Ok(()) } else { Err(GroupError::Full) }
     }

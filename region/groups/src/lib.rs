@@ -41,6 +41,9 @@ pub type Outcome = Result<GroupReply, GroupError>;
 /// The key of the row that a coordinator writes when it opens a table.
 pub const OPENED_KEY: &[u8] = rows::EPOCH;
 
+/// The first byte of the keys of committed offsets, which a coordinator's table pages.
+pub const PAGED_KIND: u8 = rows::OFFSETS[0];
+
 /// Distinguishes a partition from a deleted one of the same name, whose offsets mean nothing in it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Incarnation {

@@ -44,12 +44,6 @@ pub const OFFSETS_BYTES_MAX: usize = 2 << 20;
 /// Partitions, members or assignments in one request.
 pub const ITEMS_MAX: usize = 10_000;
 
-/// Groups of one namespace.
-pub const GROUPS_MAX: usize = 10_000;
-/// The members and offsets of all groups of one namespace, from which it gets no new group.
-pub const NAMESPACE_BYTES_MAX: usize = 32 << 20;
-/// What its existing groups may add then, so that abandoned groups do not lock them out.
-pub const EXISTING_GROUPS_RESERVE_BYTES: usize = 32 << 20;
 /// The offsets of all open transactions of one namespace. One transaction has at most [`OFFSETS_BYTES_MAX`].
 pub const PENDING_BYTES_MAX: usize = 8 << 20;
 /// Responses that wait for the log.

@@ -1,4 +1,4 @@
-//! The committed offsets of one group. They are only in the table.
+//! The committed offsets of one group. They are only in the table, and must have been fetched (`coordinator::idle`).
 //!
 //! **Invariants**
 //! - I1  an offset is returned only for the incarnation of the partition that it was committed for.
@@ -65,7 +65,7 @@ impl Offsets<'_> {
         pending: &PendingOffsets,
         step: &Step,
     ) -> (Vec<Result<(), GroupError>>, Rows) {
-        let bytes_max = OFFSETS_BYTES_MAX.min(*self.bytes + step.room).max(*self.bytes);
+        let bytes_max = OFFSETS_BYTES_MAX.max(*self.bytes);
         let mut new = Rows::new();
         let mut total = *self.bytes;
         let commit_one = |(partition, mut committed): (Partition, CommittedOffset)| {

@@ -6,7 +6,7 @@
 //! | `S`, group | the topics of a share group (`share`) |
 //! | `g`, group | its last completed generation, with members and assignments |
 //! | `k`, group, … | members with the consumer protocol (`consumer::store`) |
-//! | `o`, group, topic, partition | a committed offset |
+//! | `o`, group, topic, partition | a committed offset; these rows are paged |
 //!
 //! A later version may append fields to a value.
 
@@ -41,6 +41,15 @@ pub(crate) fn topic_prefix(group: &str, topic: &str) -> Vec<u8> {
 pub(crate) fn offset_key(group: &str, partition: &Partition) -> Vec<u8> {
     let mut key = topic_prefix(group, &partition.topic);
     key.put_i32(partition.index);
+    key
+}
+
+/// The first key after all that begin with a group's prefix. A name is UTF-8, so the last byte of that is never 255.
+pub(crate) fn key_after(prefix: &[u8]) -> Vec<u8> {
+    let mut key = prefix.to_vec();
+    if let Some(last) = key.last_mut() {
+        *last += 1;
+    }
     key
 }
 

@@ -10,7 +10,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::limits::{GROUPS_MAX, ITEMS_MAX, MEMBERS_MAX, NAME_BYTES_MAX};
+use crate::limits::{ITEMS_MAX, MEMBERS_MAX, NAME_BYTES_MAX};
 use crate::{Catalog, Outcome, rows};
 use api::group::{
     GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Member, MemberDescription, Partition,
@@ -27,6 +27,7 @@ const ROWS: &[u8] = b"S";
 /// Topics of one group or member.
 const TOPICS_MAX: usize = 1_000;
 /// All share groups of a namespace.
+const GROUPS_MAX: usize = 10_000;
 const BYTES_MAX: usize = 8 << 20;
 /// The memory of a name, besides its text.
 const NAME_OVERHEAD_BYTES: usize = 96;

@@ -2,6 +2,8 @@
 //!
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
 //!
+//! A request also waits while its group's offsets are read from the log, and so do the later requests for that group.
+//!
 //! An exact copy in a standby only describes groups. It stores nothing, and loads the table again when the log has grown.
 
 mod regions;
@@ -13,8 +15,8 @@ use crate::call::group::{GroupCall, respond};
 use crate::data_path::DataPath;
 use crate::group_migration::{self, GroupsLoad};
 use crate::log::TopicLog;
-use crate::log::requests::Completion;
-use crate::table_log::TableWriter;
+use crate::log::requests::{Completion, ReadResult, Requester};
+use crate::table_log::{Pager, TableWriter};
 use api::admin_command::TopicDrain;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::group_admin::HoldMessage;
@@ -26,11 +28,36 @@ use base::{Mono, NamespaceName, Position, RegionId, SubscriptionName, TopicName,
 use context::BrokerContext;
 use context::outbox::TopicEvent;
 use groups::{Catalog, Coordinator, GroupReplication, Incarnation, RegionRole, TxnOffsets};
+use managed::ReadId;
+use std::collections::BTreeMap;
 use table::{CorruptEntry, Version};
 use tenancy::{Authorization, Caller, Object, Operation, OwnedCaller};
 
 /// Requests that wait for the table. They are handled in one step.
 const LOADING_WAITERS_MAX: usize = 256;
+/// The memory for offsets that have changed: about 200,000 of them.
+const BUDGET_BYTES: usize = 32 << 20;
+
+/// The requests that wait for pages, by group.
+#[derive(Debug, Default)]
+struct HeldCalls {
+    by_group: BTreeMap<String, Vec<GroupCall>>,
+    count: usize,
+}
+
+impl HeldCalls {
+    fn add(&mut self, call: GroupCall, env: &mut TopicEnv<'_>) {
+        if self.count >= Pager::WAITERS_MAX {
+            return call.fail(GroupError::Unavailable, env.out);
+        }
+        self.count += 1;
+        self.by_group.entry(call.request.group.clone()).or_default().push(call);
+    }
+
+    fn take(&mut self) -> impl Iterator<Item = GroupCall> + use<> {
+        std::mem::take(self).by_group.into_values().flatten()
+    }
+}
 
 #[derive(Debug)]
 enum State {
@@ -42,6 +69,8 @@ enum State {
         coordinator: Box<Coordinator>,
         txns: TxnOffsets,
         writer: TableWriter,
+        pager: Box<Pager>,
+        held: HeldCalls,
         replication: GroupReplication,
         loaded: Position,
     },
@@ -59,9 +88,25 @@ impl GroupHost {
     }
 
     pub(crate) fn handle(&mut self, call: GroupCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        if regions::role(log.name().namespace(), env.core) != RegionRole::Serving
-            && !matches!(call.request.op, GroupOp::Inspect(_))
-        {
+        let end = log.chain().last_confirmed();
+        // A load that is repeated while requests wait for pages might never respond to them.
+        let is_outdated =
+            |state: &State| matches!(state, State::Running { loaded, held, .. } if *loaded < end && held.count == 0);
+        if log.is_copy_standby() && is_served(&call, log, env) && self.0.as_deref().is_some_and(is_outdated) {
+            self.load_again(env);
+        }
+        self.dispatch(call, log, env);
+    }
+
+    /// The requests that have waited for pages wait for the new table.
+    fn load_again(&mut self, env: &TopicEnv<'_>) {
+        let Some(State::Running { held, .. }) = self.0.as_deref_mut() else { return };
+        let waiting = held.take().collect();
+        self.0 = Some(Box::new(State::Loading { load: GroupsLoad::new(env), waiting }));
+    }
+
+    fn dispatch(&mut self, call: GroupCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if !is_served(&call, log, env) {
             return call.fail(GroupError::NotCoordinator, env.out);
         }
         if matches!(call.request.op, GroupOp::FetchOffsets { .. }) && self.lacks_offsets(log, env) {
@@ -73,15 +118,16 @@ impl GroupHost {
         if matches!(call.request.isolation, Isolation::InTransaction(_)) && log.is_recovering() {
             return call.fail(GroupError::Unavailable, env.out);
         }
-        let end = log.chain().last_confirmed();
-        if log.is_copy_standby() && matches!(self.0.as_deref(), Some(State::Running { loaded, .. }) if *loaded < end) {
-            self.0 = Some(Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() }));
-        }
         match self.0.as_deref_mut() {
-            Some(State::Running { coordinator, txns, .. }) => {
+            Some(State::Running { coordinator, txns, held, .. }) => {
+                let GroupRequest { namespace, group, op, .. } = &call.request;
+                regions::apply_term(coordinator, namespace, env);
+                let all_topics = Namespace { name: namespace, caller: None, core: env.core };
+                if held.by_group.contains_key(group) || !coordinator.fetch(group, op, &all_topics, env.now) {
+                    return held.add(call, env);
+                }
                 let to = call.requester;
                 let GroupRequest { namespace, group, op, isolation, .. } = call.request;
-                regions::apply_term(coordinator, &namespace, env);
                 let caller = call.caller.as_ref().map(OwnedCaller::as_caller);
                 env.out.work.add(1 + op.items() as u64);
                 let catalog = Namespace { name: &namespace, caller: caller.zip(Some(permission(&op))), core: env.core };
@@ -118,9 +164,9 @@ impl GroupHost {
         awaits_standbys || log.awaits_commits()
     }
 
-    /// Responds with the lowest offsets of a log. While the table loads the request is dropped, and its sender repeats it.
-    pub(crate) fn handle_hold(&self, log: &TopicName, request_id: u64, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, .. }) = self.0.as_deref() else { return };
+    /// Responds with the lowest offsets of a log. Until they are known the request is dropped, and its sender repeats it.
+    pub(crate) fn handle_hold(&mut self, log: &TopicName, request_id: u64, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, .. }) = self.0.as_deref_mut() else { return };
         let core = env.core;
         // The view of this node may still lack a new topic.
         if !core.directory.has_topic(log) {
@@ -131,8 +177,8 @@ impl GroupHost {
             None => (log.clone(), 0),
         };
         let catalog = Namespace { name: log.namespace(), caller: None, core };
-        let (lowest, searched) =
-            coordinator.lowest_offsets(&Partition { topic: topic.local().to_owned(), index }, &catalog);
+        let partition = Partition { topic: topic.local().to_owned(), index };
+        let Some((lowest, searched)) = coordinator.lowest_offsets(&partition, &catalog, env.now.mono) else { return };
         env.out.work.add(searched as u64);
         let response = HoldMessage::Response { log: log.clone(), request_id, lowest };
         env.out.notify(TopicEvent::GroupHold(Box::new(response)));
@@ -186,17 +232,17 @@ impl GroupHost {
         Some(replication.describe(txn, coordinator, env.now).into_iter().collect())
     }
 
-    /// Stores the offsets of another region's transactions, in this version of the table. `None` while the table loads.
+    /// Stores the offsets of another region's transactions, in this version of the table. `None` if that is not possible yet.
     pub(crate) fn apply_described(&mut self, all: &[Vec<u8>], log: &TopicLog, env: &TopicEnv<'_>) -> Option<Version> {
         let State::Running { coordinator, replication, .. } = self.0.as_deref_mut()? else { return None };
         let catalog = Namespace { name: log.name().namespace(), caller: None, core: env.core };
-        all.iter().for_each(|described| replication.apply_described(described, coordinator, &catalog, env.now));
-        Some(coordinator.table_mut().write(&[]))
+        replication.apply_described(all, coordinator, &catalog, env.now)
     }
 
-    pub(crate) fn is_durable(&mut self, version: Version) -> bool {
-        let Some(State::Running { coordinator, .. }) = self.0.as_deref_mut() else { return false };
-        coordinator.table_mut().is_durable(version)
+    /// Whether the result of [`Self::apply_described`] is durable.
+    pub(crate) fn is_durable(&self, version: Version) -> bool {
+        let Some(State::Running { coordinator, replication, .. }) = self.0.as_deref() else { return false };
+        replication.is_described_durable(version, coordinator)
     }
 
     pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {
@@ -242,16 +288,60 @@ impl GroupHost {
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| log.participant().end(txn, outcome));
     }
 
-    /// Appends the new entries, and sends the responses.
-    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer, replication, .. }) = self.0.as_deref_mut() else { return };
-        regions::exchange(replication, coordinator, path.log.name(), None, env);
-        while path.log.is_copy_standby()
-            && let Some(discarded) = coordinator.table_mut().take_entry()
-        {
-            coordinator.table_mut().confirm(discarded.version);
+    /// Continues what has waited for pages.
+    fn resume(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, txns, replication, pager, held, loaded, .. }) = self.0.as_deref_mut()
+        else {
+            return;
+        };
+        if pager.take_failure().is_some() {
+            // The primary may have trimmed the page.
+            if log.is_copy_standby() && *loaded < log.chain().last_confirmed() {
+                return self.load_again(env);
+            }
+            held.take().for_each(|call| call.fail(GroupError::Unavailable, env.out));
         }
-        writer.append(coordinator.table_mut(), path, env);
+        if !coordinator.advance(env.now) {
+            return;
+        }
+        let catalog = Namespace { name: log.name().namespace(), caller: None, core: env.core };
+        txns.resume(coordinator, &catalog, env.now);
+        replication.resume_described(coordinator, &catalog, env.now);
+        for (from, frame) in replication.take_held_frames() {
+            regions::exchange(replication, coordinator, log.name(), Some((from, &frame)), env);
+        }
+        for call in held.take() {
+            self.dispatch(call, log, env);
+        }
+    }
+
+    pub(crate) fn handle_persisted(&mut self, position: Position, log: &TopicLog) {
+        if let Some(State::Running { coordinator, writer, .. }) = self.0.as_deref_mut() {
+            writer.handle_persisted(position, coordinator.table_mut(), log);
+        }
+    }
+
+    pub(crate) fn handle_page(&mut self, done: (ReadId, ReadResult), log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(State::Running { coordinator, pager, .. }) = self.0.as_deref_mut() {
+            pager.handle_read(done, coordinator.table_mut(), log, env);
+        }
+    }
+
+    /// Appends the new entries, reads pages, and sends the responses.
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        self.resume(&path.log, env);
+        let Some(State::Running { coordinator, writer, replication, pager, .. }) = self.0.as_deref_mut() else {
+            return;
+        };
+        regions::exchange(replication, coordinator, path.log.name(), None, env);
+        let table = coordinator.table_mut();
+        pager.apply_budget(table, env);
+        if path.log.is_copy_standby() {
+            table.discard_writes();
+        } else {
+            writer.append(table, path, env);
+        }
+        pager.settle(table, &mut path.log, env);
         coordinator.charge_memory();
         for (to, outcome) in coordinator.take_responses() {
             let is_fenced = env.core.is_fenced(path.log.name().namespace());
@@ -281,8 +371,8 @@ impl GroupHost {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.0.as_deref()? {
             State::Loading { load, .. } => load.next_deadline(),
-            State::Running { coordinator, replication, .. } => {
-                earliest(coordinator.next_deadline(), replication.next_deadline())
+            State::Running { coordinator, replication, pager, .. } => {
+                earliest(earliest(coordinator.next_deadline(), replication.next_deadline()), pager.next_deadline())
             }
             State::Corrupt => None,
         }
@@ -302,13 +392,16 @@ impl GroupHost {
     fn finish_loading(&mut self, opened: Result<Coordinator, CorruptEntry>, path: &DataPath, env: &mut TopicEnv<'_>) {
         let state = match opened {
             Ok(mut coordinator) => {
-                coordinator.set_account(&env.core.accounts.of(path.log.name().tenant()));
+                let account = env.core.accounts.of(path.log.name().tenant());
+                coordinator.set_account(&account);
                 regions::apply_term(&mut coordinator, path.log.name().namespace(), env);
                 State::Running {
                     replication: GroupReplication::new(env.core.options.region, &mut coordinator),
                     txns: TxnOffsets::open(&coordinator),
                     coordinator: Box::new(coordinator),
                     writer: TableWriter::default(),
+                    pager: Box::new(Pager::new(Requester::GroupPage, BUDGET_BYTES, account, &path.log)),
+                    held: HeldCalls::default(),
                     loaded: path.log.chain().last_confirmed(),
                 }
             }
@@ -333,12 +426,19 @@ impl GroupHost {
             Some(State::Loading { waiting, .. }) => {
                 waiting.iter().for_each(|call| call.fail(GroupError::NotCoordinator, env.out));
             }
-            Some(State::Running { coordinator, .. }) => {
+            Some(State::Running { coordinator, mut held, .. }) => {
+                held.take().for_each(|call| call.fail(GroupError::NotCoordinator, env.out));
                 coordinator.close().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
             }
             Some(State::Corrupt) | None => (),
         }
     }
+}
+
+/// A region that does not serve the namespace's clients only describes its groups to operators.
+fn is_served(call: &GroupCall, log: &TopicLog, env: &TopicEnv<'_>) -> bool {
+    matches!(call.request.op, GroupOp::Inspect(_))
+        || regions::role(log.name().namespace(), env.core) == RegionRole::Serving
 }
 
 /// A namespace as one caller sees it.

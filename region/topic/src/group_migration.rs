@@ -18,7 +18,7 @@ use api::group::coordinator_topic;
 use api::group_admin::{KafkaOp, Migration, legacy_topic};
 use base::{Mono, SubscriptionName, TopicName};
 use context::outbox::TopicEvent;
-use groups::{Coordinator, OPENED_KEY};
+use groups::{Coordinator, OPENED_KEY, PAGED_KIND};
 use std::time::Duration;
 use table::{Change, CorruptEntry, Table};
 
@@ -48,7 +48,11 @@ pub(crate) struct GroupsLoad {
 
 impl GroupsLoad {
     pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
-        Self { load: TableLoad::new(Requester::GroupCoordinator, None, env), waiting: None, is_imported: false }
+        Self {
+            load: TableLoad::new(Requester::GroupCoordinator, Some(PAGED_KIND), env),
+            waiting: None,
+            is_imported: false,
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {

@@ -63,6 +63,13 @@ impl LogEntry {
     }
 }
 
+/// A change of a watched row.
+#[derive(Debug)]
+pub struct ChangedKey {
+    pub key: Vec<u8>,
+    pub is_removed: bool,
+}
+
 #[derive(Debug)]
 enum Snapshot {
     /// It writes the rows of the map.
@@ -106,7 +113,7 @@ pub struct Table {
     snapshot_bytes_min: u64,
     snapshot: Option<Snapshot>,
     /// A prefix, and the keys with it that have changed.
-    watched: Option<(&'static [u8], Vec<Vec<u8>>)>,
+    watched: Option<(&'static [u8], Vec<ChangedKey>)>,
 }
 
 impl Table {
@@ -198,6 +205,11 @@ impl Table {
         // An empty entry counts too: it has a size in the log.
         self.log_bytes += (entry.len() - before).max(64) as u64;
         self.unwritten.push_back(entry);
+        self.last_version()
+    }
+
+    /// The entry with the last write, or a later one.
+    pub fn last_version(&self) -> Version {
         Version(self.taken.0 + self.unwritten.len() as u64)
     }
 
@@ -213,14 +225,14 @@ impl Table {
         self.watched = Some((prefix, Vec::new()));
     }
 
-    pub fn take_changed(&mut self) -> Vec<Vec<u8>> {
+    pub fn take_changed(&mut self) -> Vec<ChangedKey> {
         self.watched.as_mut().map(|(_, changed)| std::mem::take(changed)).unwrap_or_default()
     }
 
     fn apply(&mut self, change: Change<'_>) {
         match change {
             Change::Put(key, value) => {
-                self.record_change(key);
+                self.record_change(key, false);
                 let old = self.rows.insert(key.into(), value.into());
                 self.row_bytes += (key.len() + value.len()) as u64;
                 if self.pages.record_put(key) {
@@ -243,16 +255,16 @@ impl Table {
         }
     }
 
-    fn record_change(&mut self, key: &[u8]) {
+    fn record_change(&mut self, key: &[u8], is_removed: bool) {
         if let Some((prefix, changed)) = &mut self.watched
             && key.starts_with(prefix)
         {
-            changed.push(key.to_vec());
+            changed.push(ChangedKey { key: key.to_vec(), is_removed });
         }
     }
 
     fn remove_row(&mut self, key: &[u8]) {
-        self.record_change(key);
+        self.record_change(key, true);
         let old = self.rows.remove(key);
         self.release(key, old);
     }

@@ -314,7 +314,7 @@ impl PageIndex {
                 return;
             }
             let next = self.cached.range::<[u8], _>((Excluded(&self.last_visited[..]), Unbounded)).next();
-            let Some(start) = next.or(self.cached.first()).cloned() else { return };
+            let Some(start) = next.or_else(|| self.cached.first()).cloned() else { return };
             self.last_visited = start.clone();
             let Some(page) = self.pages.get_mut(&start) else { continue };
             let is_pinned = page.is_writing() || page.awaited_in_round == Some(self.round); // I3

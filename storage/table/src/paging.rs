@@ -59,6 +59,7 @@ impl Table {
         }
         let before = self.pages.row_bytes;
         self.replace_page(range, rows, Version::default(), Some(position));
+        self.snapshot_row_bytes = self.snapshot_row_bytes.max(self.pages.row_bytes);
         // Only what a snapshot would free counts, or each load would rewrite all pages.
         self.log_bytes += (entry.len() as u64).saturating_sub(self.pages.row_bytes.saturating_sub(before));
         Ok(())
@@ -82,7 +83,12 @@ impl Table {
 
     /// Whether the rows with this prefix can be read now. If not, they are requested.
     pub fn fetch_prefix(&mut self, prefix: &[u8]) -> bool {
-        let pages = self.pages.overlapping(prefix, prefix);
+        self.fetch_prefixes(&[prefix])
+    }
+
+    /// Like [`Self::fetch_prefix`], for rows that must all be in memory at the same time.
+    pub fn fetch_prefixes(&mut self, prefixes: &[impl AsRef<[u8]>]) -> bool {
+        let pages = prefixes.iter().flat_map(|prefix| self.pages.overlapping(prefix.as_ref(), prefix.as_ref()));
         let (starts, resident): (Vec<_>, Vec<_>) =
             pages.map(|(start, page)| (start.clone(), page.is_resident())).unzip();
         self.fetch(&starts, !resident.contains(&false))
@@ -92,7 +98,8 @@ impl Table {
     pub fn fetch_key(&mut self, key: &[u8]) -> bool {
         let Some((start, page)) = self.pages.find(key).filter(|_| !self.rows.contains_key(key)) else { return true };
         let is_resident = page.is_resident();
-        self.fetch(&[start.clone()], is_resident)
+        let starts = [start.clone()];
+        self.fetch(&starts, is_resident)
     }
 
     fn fetch(&mut self, starts: &[Bytes], are_resident: bool) -> bool {

@@ -124,6 +124,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
     busy("kafka/deletion.py", 10),
     busy("kafka/many_partitions.py", 15),
+    // Abandoned groups and transactional ids beyond the coordinators' memory are all kept, listed and served after a kill.
+    busy("kafka/idle_state.py", 60),
     // Consumers that name their zone read there, in both storage classes, and continue when a node is killed.
     busy("kafka/zones.py", 90),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.

@@ -120,7 +120,7 @@ fn a_member_that_does_not_release_or_is_silent_is_removed() {
     fixture.advance(CONSUMER_SESSION_TIMEOUT);
     assert_eq!(fixture.state(), (GroupState::Empty, 0));
     fixture.advance(OFFSETS_RETENTION);
-    assert_eq!((fixture.coordinator.table.rows(b"k").count(), fixture.coordinator.bytes), (0, 0));
+    assert_eq!((fixture.coordinator.table.rows(b"k").count(), fixture.bytes()), (0, 0));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The state of groups for operators and for trimming. It is read without a write, so it may show a commit that is not durable yet.
 
-use super::Coordinator;
 use super::txn_offsets::pending_rows;
+use super::{Coordinator, Slot};
 use crate::Catalog;
 use crate::embedded::decode_assignment;
 use crate::group::Group;
@@ -11,8 +11,9 @@ use crate::rows::{self, OffsetRow};
 use api::group::{CommittedOffset, GroupDescription, GroupReply, GroupState, MemberDescription, Partition};
 use api::group_admin::{GroupOffset, GroupPage, GroupStatus, MemberStatus, Selection};
 use api::share_group::ShareGroup;
-use base::RegionId;
+use base::{Mono, Now, RegionId};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 
 /// A page has groups with this much state, or one larger group.
 const PAGE_BYTES: usize = 512 << 10;
@@ -20,30 +21,48 @@ const PAGE_BYTES: usize = 512 << 10;
 const GROUP_BYTES: usize = 512;
 /// What a share group counts for each partition, about as much as an offset.
 const PARTITION_BYTES: usize = 128;
+/// Groups that one selection looks at.
+const CANDIDATES_MAX: usize = 10_000;
+/// Groups that one page of a listing covers.
+const LISTED_AT_ONCE_MAX: usize = if cfg!(test) { 3 } else { 2_000 };
+/// A group without members counts as active for this long after a commit.
+const ACTIVE_MS: u64 = 600_000;
+
+/// For each region whose log offsets refer to, the lowest one.
+type Lowest = Vec<(Option<RegionId>, u64)>;
 
 impl Coordinator {
-    /// The lowest committed or pending offset of a partition, for each region whose log offsets refer to; and the number of rows
-    /// searched.
+    /// The lowest committed or pending offsets of a partition, and the number of rows searched; `None` if they are not known yet.
+    ///
+    /// If some offsets are only in the log, the result may be lower than the truth for a while.
     pub fn lowest_offsets(
-        &self,
+        &mut self,
         partition: &Partition,
         catalog: &dyn Catalog,
-    ) -> (Vec<(Option<RegionId>, u64)>, usize) {
-        let current = catalog.incarnation(partition);
-        let mut lowest = BTreeMap::new();
-        let committed = self.groups.keys().filter_map(|name| self.table.get(&rows::offset_key(name, partition)));
-        let pending = pending_rows(&self.table).filter(|(key, _)| rows::partition_of(key).as_ref() == Some(partition));
-        let rows = committed.chain(pending.map(|(_, value)| value)).filter_map(OffsetRow::decode);
-        for row in rows.filter(|row| current.is_some_and(|current| current.continues(row.incarnation))) {
-            if let Ok(offset) = u64::try_from(row.committed.offset) {
-                let known = lowest.entry(row.committed.region).or_insert(offset);
-                *known = offset.min(*known);
+        now: Mono,
+    ) -> Option<(Lowest, usize)> {
+        let Some(current) = catalog.incarnation(partition) else { return Some((Vec::new(), 0)) };
+        let offset_of = |value: &[u8]| {
+            let row = OffsetRow::decode(value).filter(|row| current.continues(row.incarnation))?;
+            Some((row.committed.region, u64::try_from(row.committed.offset).ok()?))
+        };
+        let mut searched = self.pending.len();
+        let mut found = Vec::new();
+        if self.table.has_pages() {
+            found = self.floors(now)?.lowest(partition, current);
+        } else {
+            searched += self.groups.len();
+            let committed = self.groups.keys().filter_map(|name| self.table.get(&rows::offset_key(name, partition)));
+            found.extend(committed.filter_map(offset_of));
+            if self.groups.iter().any(|(name, slot)| self.has_yet_to_commit((name, &slot.group), partition, catalog)) {
+                found.push((None, 0));
             }
         }
-        if self.groups.iter().any(|(name, slot)| self.has_yet_to_commit((name, &slot.group), partition, catalog)) {
-            lowest.insert(None, 0);
-        }
-        (lowest.into_iter().collect(), self.groups.len() + self.pending.len())
+        let pending = pending_rows(&self.table).filter(|(key, _)| rows::partition_of(key).as_ref() == Some(partition));
+        found.extend(pending.filter_map(|(_, value)| offset_of(value)));
+        found.sort_unstable();
+        found.dedup_by_key(|(region, _)| *region);
+        Some((found, searched))
     }
 
     /// Whether the group subscribes to the partition's topic, and has offsets only in its other partitions. Clients commit nothing
@@ -63,15 +82,70 @@ impl Coordinator {
     }
 }
 
-pub(super) fn page(coordinator: &mut Coordinator, selection: &Selection, catalog: &dyn Catalog) -> GroupPage {
-    let sizes = coordinator.groups.iter().map(|(name, slot)| (name, slot.offset_bytes));
+/// The groups after this name that the caller may use. The last page also has the share groups.
+pub(super) fn list(coordinator: &Coordinator, after: &str, catalog: &dyn Catalog) -> GroupReply {
+    let page: Vec<_> =
+        coordinator.groups.range::<str, _>((Excluded(after), Unbounded)).take(LISTED_AT_ONCE_MAX).collect();
+    let next = page.get(LISTED_AT_ONCE_MAX - 1).map(|(name, _)| (*name).clone());
+    let shown = page.into_iter().filter(|(name, _)| catalog.may_use(name));
+    let mut groups: Vec<_> = shown.map(|(name, slot)| slot.group.summary(name)).collect();
+    if next.is_none() {
+        groups.extend(coordinator.share.list(catalog));
+    }
+    GroupReply::Listed { groups, next }
+}
+
+/// Like [`select`], among all groups. Within a budget, idle groups get only what active ones leave.
+pub(super) fn select_groups(
+    coordinator: &Coordinator,
+    selection: &Selection,
+    catalog: &dyn Catalog,
+    now: Now,
+) -> (Vec<String>, usize) {
+    let Coordinator { groups, share, .. } = coordinator;
     let partitions = |topic: &String| catalog.topic(topic).map_or(1, |info| info.count() as usize);
-    let shared = coordinator
-        .share
-        .groups
-        .iter()
-        .map(|(name, group)| (name, PARTITION_BYTES * group.topics.iter().map(partitions).sum::<usize>()));
-    let (names, left_out) = select(sizes.chain(shared), selection);
+    let share_bytes = |group: &ShareGroup| PARTITION_BYTES * group.topics.iter().map(partitions).sum::<usize>();
+    let shared = share.groups.iter().map(|(name, group)| (name, share_bytes(group)));
+    let mut room = match selection {
+        Selection::One(_) => return select(shared, selection),
+        Selection::After(name) => {
+            let mut later = groups.range::<str, _>((Excluded(name.as_str()), Unbounded));
+            let candidates =
+                later.by_ref().take(PAGE_BYTES / GROUP_BYTES).map(|(name, slot)| (name, slot.offset_bytes));
+            let (names, left_out) = select(candidates.chain(shared), selection);
+            return (names, left_out + later.count());
+        }
+        Selection::Within(bytes) => *bytes,
+    };
+
+    let mut by_priority: [BTreeMap<&String, usize>; 3] = Default::default();
+    by_priority[0].extend(shared);
+    let is_recent = |slot: &Slot| now.wall_ms.saturating_sub(slot.group.used_ms) < ACTIVE_MS;
+    for (name, slot) in groups {
+        let [with_members, recent, idle] = &mut by_priority;
+        let candidates = match slot.group.is_idle() {
+            false => with_members,
+            true if is_recent(slot) => recent,
+            true => idle,
+        };
+        if candidates.len() < CANDIDATES_MAX {
+            candidates.insert(name, slot.offset_bytes);
+        }
+    }
+    let mut names = Vec::new();
+    for candidates in by_priority {
+        let (chosen, _) = select(candidates.iter().map(|(name, bytes)| (*name, *bytes)), &Selection::Within(room));
+        room -= chosen.iter().map(|name| GROUP_BYTES + candidates[name]).sum::<usize>();
+        names.extend(chosen);
+    }
+    names.sort_unstable();
+    names.dedup();
+    let left_out = groups.len() + share.groups.len() - names.len();
+    (names, left_out)
+}
+
+pub(super) fn page(coordinator: &mut Coordinator, selection: &Selection, catalog: &dyn Catalog, now: Now) -> GroupPage {
+    let (names, left_out) = select_groups(coordinator, selection, catalog, now);
     let mut groups: Vec<_> = names.iter().filter_map(|name| status(coordinator, name, catalog)).collect();
     if let (Selection::One(name), Some(status)) = (selection, groups.first_mut()) {
         let own = coordinator.groups.get(name).map(|slot| members(name, &slot.group));

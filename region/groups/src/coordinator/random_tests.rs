@@ -129,7 +129,7 @@ impl World {
 fn groups_converge_and_lose_nothing_acknowledged() {
     for seed in 0..150 {
         let mut world = World {
-            fixture: Fixture::new(),
+            fixture: Fixture::evicting(seed % 2 == 1),
             rng: Rng::new(seed),
             clients: (0..CLIENTS).map(new_client).collect(),
             ids: BTreeSet::new(),
@@ -149,10 +149,10 @@ fn groups_converge_and_lose_nothing_acknowledged() {
         }
         assert!(world.clients.iter().all(|client| matches!(client.phase, Phase::Stable)), "seed {seed}");
         assert_eq!(world.fixture.responses.len() as u64, world.fixture.requests, "I1, seed {seed}");
-        let bytes = world.fixture.coordinator.bytes;
+        let bytes = world.fixture.bytes();
         world.fixture.restart();
         world.check_offset();
         assert!(world.acknowledged > 0);
-        assert_eq!((world.fixture.state(), world.fixture.coordinator.bytes), ((GroupState::Stable, CLIENTS), bytes));
+        assert_eq!((world.fixture.state(), world.fixture.bytes()), ((GroupState::Stable, CLIENTS), bytes));
     }
 }

@@ -28,8 +28,9 @@ mod takeover;
 #[cfg(test)]
 mod tests;
 
-use super::{Coordinator, read_groups, txn_offsets};
+use super::{Coordinator, Slot, read_groups, txn_offsets};
 use crate::consumer::store::PREFIX as CONSUMERS;
+use crate::group::Group;
 use crate::offsets::row_bytes;
 use crate::rows::{self, OffsetRow};
 use crate::{Catalog, Incarnation};
@@ -44,6 +45,8 @@ use takeover::Takeover;
 
 const BATCH_BYTES: usize = 128 << 10;
 const CHANGED_MAX: usize = 100_000;
+/// Groups whose offsets are read from the log while a batch is on its way.
+const READ_AHEAD_GROUPS: usize = 16;
 /// The members of a larger group are not handed over, and join again.
 const MEMBERS_BYTES_MAX: usize = 1 << 20;
 const SEND_INTERVAL: Duration = Duration::from_millis(50);
@@ -73,6 +76,10 @@ struct Peer {
     changed: BTreeMap<Vec<u8>, u64>,
     /// Groups of which all offsets are to be sent.
     unsent_groups: BTreeSet<String>,
+    /// All groups are to be sent, but the coordinator has not found them all yet.
+    awaits_groups: bool,
+    /// The next batch waits for those groups, or for offsets that are only in the log.
+    is_blocked: bool,
     in_flight: Option<(u64, Vec<u8>)>,
     send_at: Mono,
     resend_at: Mono,
@@ -98,7 +105,7 @@ pub enum Outgoing {
 
 impl Peer {
     fn is_behind(&self) -> bool {
-        self.in_flight.is_some() || !self.changed.is_empty() || !self.unsent_groups.is_empty()
+        self.in_flight.is_some() || !self.changed.is_empty() || !self.unsent_groups.is_empty() || self.awaits_groups
     }
 }
 
@@ -114,6 +121,11 @@ pub struct GroupReplication {
     received: BTreeMap<RegionId, (u64, Version, u64)>,
     /// When the first batch arrived, in Unix milliseconds. It is part of that digest (I7).
     first_received_ms: Option<u64>,
+    /// The batch of each region that waits for the stored offsets of its groups.
+    held_frames: BTreeMap<RegionId, Vec<u8>>,
+    /// Offsets of the commit log that wait likewise, and the entry with the last ones that have waited.
+    held_described: Vec<Item>,
+    described_version: Version,
     takeover: Takeover,
     deletions: Deletions,
 }
@@ -130,6 +142,9 @@ impl GroupReplication {
             last_batch,
             received: BTreeMap::new(),
             first_received_ms: None,
+            held_frames: BTreeMap::new(),
+            held_described: Vec::new(),
+            described_version: Version::default(),
             takeover: Takeover::default(),
             deletions: Deletions::default(),
         }
@@ -190,6 +205,7 @@ impl GroupReplication {
     pub fn next_deadline(&self) -> Option<Mono> {
         self.peers
             .values()
+            .filter(|peer| !peer.is_blocked)
             .map(|peer| if peer.is_behind() { peer.send_at } else { peer.resend_at.min(peer.probe_at) })
             .chain(self.takeover.next_deadline())
             .min()
@@ -200,11 +216,14 @@ impl GroupReplication {
         let needs_barrier =
             std::mem::take(&mut coordinator.has_txn_commits) || (!changed.is_empty() && catalog.is_protected());
         if self.role == RegionRole::Serving && catalog.is_protected() {
-            for key in changed.iter().filter(|key| coordinator.table.get(key).is_none()) {
-                self.deletions.record(key, now.wall_ms);
+            for removed in changed.iter().filter(|change| change.is_removed) {
+                self.deletions.record(&removed.key, now.wall_ms);
             }
         }
+        let changed: Vec<_> = changed.into_iter().map(|change| change.key).collect();
         let is_standby = self.role == RegionRole::Standby;
+        let are_counted = coordinator.idle.are_counted();
+        let has_no_groups = are_counted && coordinator.groups.is_empty();
         for peer in self.peers.values_mut() {
             peer.is_ordered &= !needs_barrier;
             if peer.changed.len() + changed.len() <= CHANGED_MAX {
@@ -216,12 +235,14 @@ impl GroupReplication {
                 }
             }
             // A resend that is running ends first, or frequent requests would keep it at the first groups.
-            if peer.resend_at <= now.mono && peer.unsent_groups.is_empty() {
+            let is_resend_due = peer.resend_at <= now.mono && peer.unsent_groups.is_empty();
+            peer.awaits_groups = is_resend_due && !are_counted;
+            if is_resend_due && are_counted {
                 peer.resend_at = if is_standby { Mono(u64::MAX) } else { now.mono + RESEND_INTERVAL };
                 peer.unsent_groups = coordinator.groups.keys().cloned().collect();
             }
-            peer.is_ordered |= coordinator.groups.is_empty();
-            if is_standby || coordinator.groups.is_empty() {
+            peer.is_ordered |= has_no_groups;
+            if is_standby || has_no_groups {
                 peer.probe_at = Mono(u64::MAX);
             }
         }
@@ -241,8 +262,10 @@ impl GroupReplication {
         let is_due = |peer: &Peer| if peer.is_behind() { peer.send_at <= now.mono } else { peer.probe_at <= now.mono };
         for (region, peer) in self.peers.iter_mut().filter(|(_, peer)| is_due(peer)) {
             if peer.in_flight.is_none() {
-                self.last_batch = self.last_batch.wrapping_add(1);
                 let items = Export { own: self.own, to: *region, coordinator, catalog, now }.next_batch(peer);
+                peer.is_blocked = items.is_none();
+                let Some(items) = items else { continue };
+                self.last_batch = self.last_batch.wrapping_add(1);
                 // The barrier begins after every change so far, so it covers the later batches of those changes too.
                 peer.awaits_barrier = !items.is_empty() && !peer.is_ordered; // I6
                 if peer.awaits_barrier {
@@ -305,6 +328,11 @@ impl GroupReplication {
             Some(Frame::Batch(batch, items)) if self.role == RegionRole::Joining || !has_members(&items) => {
                 let (offsets, members): (Vec<_>, _) =
                     items.iter().partition(|item| item.key.starts_with(rows::OFFSETS));
+                self.held_frames.remove(&from);
+                if !coordinator.fetch_groups(offsets.iter().filter_map(|item| rows::group_of(&item.key)), now) {
+                    self.held_frames.insert(from, frame.to_vec());
+                    return;
+                }
                 for item in offsets {
                     self.import(item, coordinator, catalog, now);
                 }
@@ -324,6 +352,11 @@ impl GroupReplication {
         }
     }
 
+    /// The frames to pass to [`Self::handle_frame`] again when [`Coordinator::advance`] returns true.
+    pub fn take_held_frames(&mut self) -> BTreeMap<RegionId, Vec<u8>> {
+        std::mem::take(&mut self.held_frames)
+    }
+
     /// The pending offsets of a transaction, for its record in the commit log; `None` if it has none.
     pub fn describe(&self, txn: TxnId, coordinator: &Coordinator, now: Now) -> Option<Vec<u8>> {
         let item = |key: &[u8], value: &[u8]| {
@@ -335,20 +368,46 @@ impl GroupReplication {
         (!items.is_empty()).then(|| Frame::Batch(0, items).encode())
     }
 
-    /// Stores the result of another region's [`Self::describe`].
+    /// Stores results of another region's [`Self::describe`]. Returns a version for [`Self::is_described_durable`], or `None` while
+    /// earlier ones wait for pages.
     pub fn apply_described(
         &mut self,
-        described: &[u8],
+        all: &[Vec<u8>],
         coordinator: &mut Coordinator,
         catalog: &dyn Catalog,
         now: Now,
-    ) {
-        let Some(Frame::Batch(_, items)) = Frame::decode(described) else { return };
-        self.collect_changes(coordinator, catalog, now);
-        items.iter().for_each(|item| self.import(item, coordinator, catalog, now));
-        coordinator.table.take_changed(); // They are not sent on.
+    ) -> Option<Version> {
+        if !self.held_described.is_empty() {
+            return None;
+        }
+        for described in all {
+            if let Some(Frame::Batch(_, items)) = Frame::decode(described) {
+                self.held_described.extend(items);
+            }
+        }
+        self.resume_described(coordinator, catalog, now);
+        Some(coordinator.table.write(&[]))
     }
 
+    /// Call it when [`Coordinator::advance`] returns true.
+    pub fn resume_described(&mut self, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {
+        let names = self.held_described.iter().filter_map(|item| rows::group_of(&item.key));
+        if self.held_described.is_empty() || !coordinator.fetch_groups(names, now) {
+            return;
+        }
+        self.collect_changes(coordinator, catalog, now);
+        for item in std::mem::take(&mut self.held_described) {
+            self.import(&item, coordinator, catalog, now);
+        }
+        coordinator.table.take_changed(); // They are not sent on.
+        self.described_version = coordinator.table.last_version();
+    }
+
+    pub fn is_described_durable(&self, version: Version, coordinator: &Coordinator) -> bool {
+        self.held_described.is_empty() && coordinator.table.is_durable(version.max(self.described_version))
+    }
+
+    /// The offsets of the item's group must have been fetched.
     fn import(&self, item: &Item, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {
         let Item { key, value, time_ms } = item;
         let Some((name, partition)) = rows::group_of(key).zip(rows::partition_of(key)) else { return };
@@ -369,9 +428,10 @@ impl GroupReplication {
             row.committed.region.take_if(|region| *region == self.own);
             slot.extend_retention(row.committed.retention_ms);
             let value = row.encode();
-            if old < Some(order(&row)) && row_bytes(key, &value) <= old_bytes + step.room {
+            if old < Some(order(&row)) {
                 slot.offset_bytes = slot.offset_bytes + row_bytes(key, &value) - old_bytes;
                 coordinator.table.write(&[Change::Put(key, &value)]);
+                coordinator.idle.record_change(name);
             }
             slot.group.used_ms = slot.group.used_ms.max(*time_ms);
         } else if self.role != RegionRole::Serving || (slot.group.is_idle() && old <= Some((*time_ms, i64::MAX))) {
@@ -411,11 +471,17 @@ fn member_change(item: &Item) -> Option<Change<'_>> {
 /// Replaces the groups in memory with those of the table, with new sessions.
 fn reload(coordinator: &mut Coordinator, now: Now) {
     let version = coordinator.table.write(&[]);
-    let Some(stored) = read_groups(&mut coordinator.table, version, now) else { return };
+    let Some(mut stored) = read_groups(&mut coordinator.table, version, now) else { return };
     let old = std::mem::take(&mut coordinator.groups);
     let waiting = old.values().flat_map(|slot| slot.group.members.values()).filter_map(|member| member.waiting);
     coordinator.responses.extend(waiting.map(|to| (to, Err(GroupError::NotCoordinator))));
-    coordinator.bytes = 0;
+    for (name, old) in old.into_iter().filter(|(_, old)| old.offset_bytes > 0) {
+        let slot = stored.entry(name).or_insert_with(|| Slot::new(Group::default(), version, 0));
+        slot.offset_bytes = old.offset_bytes;
+        slot.retention = old.retention;
+    }
+    coordinator.member_bytes = 0;
+    coordinator.idle.used_ms_min = now.wall_ms;
     coordinator.timers = BTreeSet::new();
     for (name, mut slot) in stored {
         // It may have members elsewhere, so its offsets must not expire before the next resend.
@@ -428,18 +494,23 @@ fn reload(coordinator: &mut Coordinator, now: Now) {
 struct Export<'a> {
     own: RegionId,
     to: RegionId,
-    coordinator: &'a Coordinator,
+    coordinator: &'a mut Coordinator,
     catalog: &'a dyn Catalog,
     now: Now,
 }
 
 impl Export<'_> {
-    fn next_batch(&self, peer: &mut Peer) -> Vec<Item> {
+    /// `None` if the peer is behind, and none of its rows can be read yet.
+    fn next_batch(&mut self, peer: &mut Peer) -> Option<Vec<Item>> {
         let mut items = Vec::new();
         let mut bytes = 0;
         let members_rejoin = self.catalog.has_failed_over() && !base::seeded::is_active("KafkaMembersKeptAtFailback");
         while bytes < BATCH_BYTES {
-            if let Some((key, changed_ms)) = peer.changed.pop_first() {
+            if let Some(first) = peer.changed.first_entry() {
+                if !self.coordinator.table.fetch_key(first.key()) {
+                    break;
+                }
+                let (key, changed_ms) = first.remove_entry();
                 let before = items.len();
                 match rows::partition_of(&key) {
                     Some(partition) => items.extend(self.offset(&key, &partition, changed_ms)),
@@ -447,14 +518,22 @@ impl Export<'_> {
                     None => items.extend(self.members(&key).into_iter().flatten()),
                 }
                 bytes += key.len() + size(&items[before..]);
-            } else if let Some(group) = peer.unsent_groups.pop_first() {
-                let prefix = rows::key(rows::OFFSETS, &group);
+            } else if let Some(group) = peer.unsent_groups.first() {
+                let prefix = rows::key(rows::OFFSETS, group);
+                if !self.coordinator.table.fetch_prefix(&prefix) {
+                    break;
+                }
+                peer.unsent_groups.pop_first();
                 peer.changed.extend(self.coordinator.table.rows(&prefix).map(|(key, _)| (key.to_vec(), 0)));
             } else {
                 break;
             }
         }
-        items
+        for group in peer.unsent_groups.iter().take(READ_AHEAD_GROUPS) {
+            self.coordinator.table.fetch_prefix(&rows::key(rows::OFFSETS, group));
+        }
+        let is_blocked = items.is_empty() && bytes < BATCH_BYTES && peer.is_behind();
+        (!is_blocked).then_some(items)
     }
 
     fn offset(&self, key: &[u8], partition: &Partition, changed_ms: u64) -> Option<Item> {

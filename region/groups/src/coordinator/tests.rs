@@ -1,9 +1,7 @@
 //! The coordinator's rules, one scenario each.
 
-use crate::limits::{
-    GROUPS_MAX, INITIAL_REBALANCE_DELAY, MEMBER_METADATA_BYTES_MAX, MEMBERS_MAX, OFFSETS_RETENTION, WAITING_MAX,
-};
-use crate::{Catalog, Coordinator, Incarnation, Outcome, Requester};
+use crate::limits::{INITIAL_REBALANCE_DELAY, MEMBER_METADATA_BYTES_MAX, MEMBERS_MAX, OFFSETS_RETENTION, WAITING_MAX};
+use crate::{Catalog, Coordinator, Incarnation, Outcome, PAGED_KIND, Requester};
 use api::group::GroupError::{
     FencedInstance, Full, IllegalGeneration, RebalanceInProgress, Unavailable, UnknownMember,
 };
@@ -14,7 +12,7 @@ use base::{Mono, Now};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use table::Table;
+use table::{MemoryLog, Table};
 use tenancy::accounts::{Account, AccountQuotas};
 
 const SESSION: Duration = Duration::from_secs(10);
@@ -78,10 +76,10 @@ pub(super) struct Fixture {
     pub is_stalled: bool,
     pub responses: BTreeMap<u64, Outcome>,
     pub requests: u64,
-    /// From the start of the last complete snapshot.
-    log: Vec<Bytes>,
-    snapshot_start: usize,
-    group: String,
+    log: MemoryLog,
+    /// The table has no budget, so offsets stay in memory only while they are needed.
+    pub evicts: bool,
+    pub group: String,
     pub topics: Topics,
     pub has_primary: bool,
 }
@@ -90,32 +88,64 @@ impl Fixture {
     pub(super) fn new() -> Self {
         let now = Now { mono: Mono(1), wall_ms: 1_700_000_000_000 };
         Self {
-            coordinator: Coordinator::open(Table::new(2_000), now).unwrap(),
+            coordinator: Coordinator::open(Table::paged(2_000, PAGED_KIND), now).unwrap(),
             now,
             is_stalled: false,
             responses: BTreeMap::new(),
             requests: 0,
-            log: Vec::new(),
-            snapshot_start: 0,
+            log: MemoryLog::default(),
+            evicts: false,
             group: "g".to_owned(),
             topics: Topics(1),
             has_primary: false,
         }
     }
 
-    pub(super) fn settle(&mut self) {
-        while !self.is_stalled
-            && let Some(entry) = self.coordinator.table.take_entry()
-        {
-            if entry.starts_snapshot {
-                self.snapshot_start = self.log.len();
+    pub(super) fn evicting(evicts: bool) -> Self {
+        Self { evicts, ..Self::new() }
+    }
+
+    /// Executes the table's reads. False if it has none.
+    pub(super) fn read_pages(&mut self) -> bool {
+        std::iter::from_fn(|| self.log.read(&mut self.coordinator.table).then_some(())).count() > 0
+    }
+
+    /// The size of all groups.
+    pub(super) fn bytes(&self) -> usize {
+        self.coordinator.groups.values().map(|slot| slot.bytes()).sum()
+    }
+
+    /// Lets the coordinator work in the background until it gives an answer.
+    pub(super) fn wait_for<T>(&mut self, mut ask: impl FnMut(&mut Coordinator, &Topics, Now) -> Option<T>) -> T {
+        for _ in 0..10_000 {
+            if let Some(answer) = ask(&mut self.coordinator, &self.topics, self.now) {
+                return answer;
             }
-            self.log.push(entry.bytes);
-            if entry.ends_snapshot {
-                self.log.drain(..self.snapshot_start);
+            if !self.read_pages() {
+                self.advance(Duration::from_millis(1));
             }
-            self.coordinator.table.confirm(entry.version);
         }
+        panic!("no answer");
+    }
+
+    pub(super) fn lowest_offsets(&mut self, partition: &Partition) -> Vec<(Option<base::RegionId>, u64)> {
+        self.wait_for(|coordinator, topics, now| coordinator.lowest_offsets(partition, topics, now.mono)).0
+    }
+
+    pub(super) fn settle(&mut self) {
+        self.coordinator.table.set_budget(if self.evicts { 0 } else { usize::MAX });
+        loop {
+            self.coordinator.advance(self.now);
+            while !self.is_stalled
+                && let Some(entry) = self.coordinator.table.take_entry()
+            {
+                self.log.append(entry, &mut self.coordinator.table);
+            }
+            if !self.read_pages() {
+                break;
+            }
+        }
+        self.coordinator.table.evict();
         let responses = self.coordinator.take_responses();
         self.record(responses);
     }
@@ -128,8 +158,7 @@ impl Fixture {
     }
 
     pub(super) fn restart(&mut self) {
-        let mut table = Table::new(2_000);
-        self.log.iter().for_each(|entry| table.replay(entry).unwrap());
+        let table = self.log.replay(Table::paged(2_000, PAGED_KIND));
         let old = std::mem::replace(&mut self.coordinator, Coordinator::open(table, self.now).unwrap());
         self.record(old.close());
     }
@@ -145,7 +174,13 @@ impl Fixture {
         }
     }
 
+    pub(super) fn fetch(&mut self, op: &GroupOp) {
+        let group = self.group.clone();
+        self.wait_for(|coordinator, topics, now| coordinator.fetch(&group, op, topics, now).then_some(()));
+    }
+
     pub(super) fn send(&mut self, op: GroupOp) -> u64 {
+        self.fetch(&op);
         self.requests += 1;
         let to = Requester::Client { conn: ConnId(1), request_id: self.requests };
         let catalog: &dyn Catalog = if self.has_primary { &WithPrimary(&self.topics) } else { &self.topics };
@@ -438,7 +473,7 @@ fn only_what_no_member_uses_is_deleted() {
     assert_eq!(f.call(both), each(&[Err(GroupError::Subscribed), Ok(())]));
     assert_eq!((f.call(GroupOp::Delete), f.offsets()), (Err(GroupError::NotEmpty), vec![5]));
     f.call(GroupOp::Leave(members)).unwrap();
-    assert_eq!((f.call(GroupOp::Delete), f.coordinator.bytes), (Ok(GroupReply::Done), 0));
+    assert_eq!((f.call(GroupOp::Delete), f.bytes()), (Ok(GroupReply::Done), 0));
     f.restart();
     assert_eq!((f.state().0, f.offsets()), (GroupState::Dead, vec![]));
 }
@@ -471,34 +506,11 @@ fn limits_refuse_growth() {
     }
     assert_eq!((f.call(GroupOp::Join(dynamic())), f.state().1), (Err(Full), MEMBERS_MAX));
 
-    for index in 1..=GROUPS_MAX {
-        f.group = index.to_string();
-        let expected = if index < GROUPS_MAX { Ok(()) } else { Err(Full) };
-        assert_eq!(f.call(commit(&Member::default(), -1, &["t"], 1)), each(&[expected]));
-    }
     f.is_stalled = true;
     for _ in 0..WAITING_MAX {
         f.send(GroupOp::FetchOffsets { partitions: None, member: None });
     }
     assert_eq!(f.call(GroupOp::FetchOffsets { partitions: None, member: None }), Err(Unavailable));
-}
-
-#[test]
-fn abandoned_groups_do_not_lock_out_an_existing_one() {
-    let mut f = Fixture::new();
-    let existing = f.group.clone();
-    f.call(commit(&Member::default(), -1, &["t"], 5)).unwrap();
-    let topics: Vec<String> = (0..1_000).map(|number| format!("{number:0200}")).collect();
-    let topics: Vec<&str> = topics.iter().map(String::as_str).collect();
-    for number in 0..200 {
-        f.group = format!("abandoned-{number}");
-        f.call(commit(&Member::default(), -1, &topics, 1)).unwrap();
-    }
-    assert_eq!(f.call(commit(&Member::default(), -1, &topics[..1], 1)), each(&[Err(Full)]));
-
-    f.group = existing;
-    let members = f.form(vec![dynamic()]);
-    assert_eq!(f.call(commit(&members[0], 1, &topics[..1], 6)), each(&[Ok(())]));
 }
 
 #[test]

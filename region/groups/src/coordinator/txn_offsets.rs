@@ -42,6 +42,8 @@ pub struct TxnOffsets {
     bytes: usize,
     newest_conn: BTreeMap<TxnId, ConnId>,
     ending: BTreeMap<TxnId, (Version, Decision)>,
+    /// The transactions whose end waits for the stored offsets of their groups.
+    held: BTreeMap<TxnId, Decision>,
 }
 
 pub(super) fn read_pending(table: &Table) -> PendingOffsets {
@@ -93,7 +95,7 @@ impl TxnOffsets {
         }
         let (mut slot, step) = coordinator.take(&name, now);
         let mut traffic = op.items() * ITEM_BYTES;
-        let txn = txn.filter(|txn| !self.ending.contains_key(txn)).ok_or(GroupError::FencedProducer); // I3
+        let txn = txn.filter(|txn| !self.has_ended(*txn)).ok_or(GroupError::FencedProducer); // I3
         let outcome = txn.and_then(|txn| {
             check_member(&mut slot, &op, now)?;
             let Requester::Client { conn, .. } = to else { return Err(GroupError::FencedProducer) };
@@ -153,7 +155,7 @@ impl TxnOffsets {
 
     /// Makes such rows pending again, after a failover.
     pub fn restore(&mut self, txn: TxnId, rows: &[(Encoded, Encoded)], coordinator: &mut Coordinator) {
-        if self.ending.contains_key(&txn) {
+        if self.has_ended(txn) {
             return;
         }
         for (Encoded(offset_key), Encoded(value)) in rows {
@@ -180,7 +182,18 @@ impl TxnOffsets {
     }
 
     pub fn is_ending(&self) -> bool {
-        !self.ending.is_empty()
+        !self.ending.is_empty() || !self.held.is_empty()
+    }
+
+    fn has_ended(&self, txn: TxnId) -> bool {
+        self.ending.contains_key(&txn) || self.held.contains_key(&txn)
+    }
+
+    /// Continues the ends that have waited for pages. Call it when [`Coordinator::advance`] returns true.
+    pub fn resume(&mut self, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {
+        for (txn, decision) in std::mem::take(&mut self.held) {
+            self.end(txn, decision, coordinator, catalog, now);
+        }
     }
 
     /// Stores or discards a transaction's offsets. [`Self::take_ended`] reports when that is durable.
@@ -192,11 +205,17 @@ impl TxnOffsets {
         catalog: &dyn Catalog,
         now: Now,
     ) {
-        if self.ending.contains_key(&txn) {
+        if self.has_ended(txn) {
+            return;
+        }
+        let commits = decision == Decision::Commit || base::seeded::is_active("KafkaAbortedOffsetsStored");
+        let names =
+            map_rows(&coordinator.table, txn, |key, _| rows::group_of(key).filter(|_| commits).map(str::to_owned));
+        if !coordinator.fetch_groups(names.iter().map(String::as_str), now) {
+            self.held.insert(txn, decision);
             return;
         }
         self.newest_conn.remove(&txn);
-        let commits = decision == Decision::Commit || base::seeded::is_active("KafkaAbortedOffsetsStored");
         let prefix = prefix(txn);
         let mut by_group = BTreeMap::<String, Rows>::new();
         for (key, value) in coordinator.table.rows(&prefix) {
@@ -206,9 +225,10 @@ impl TxnOffsets {
                 Some(pending) if pending.transactions > 1 => pending.transactions -= 1,
                 _ => _ = coordinator.pending.remove(key),
             }
+            let Some(group) = rows::group_of(key).filter(|_| commits) else { continue };
             let stored_ms = coordinator.table.get(key).and_then(OffsetRow::committed_ms);
             let is_latest = stored_ms < OffsetRow::committed_ms(value); // I5
-            if let Some(group) = rows::group_of(key).filter(|_| commits && is_latest) {
+            if is_latest {
                 by_group.entry(group.to_owned()).or_default().insert(key.to_vec(), value.to_vec());
             }
         }
@@ -219,6 +239,7 @@ impl TxnOffsets {
             let bytes = &mut slot.offset_bytes;
             Offsets { group: &name, table, catalog, bytes, traffic: &mut 0 }.store(&new);
             slot.group.used_ms = now.wall_ms;
+            coordinator.idle.record_change(&name);
             coordinator.finish(name, slot, step);
         }
         self.ending.insert(txn, (coordinator.table.write(&[Change::RemovePrefix(&prefix)]), decision)); // I2

@@ -31,7 +31,7 @@ impl Group {
         }
         let mut own =
             ConsumerGroup::from_classic(&self.members, self.generation, env).ok_or(GroupError::InconsistentProtocol)?;
-        if own.bytes() > MEMBERSHIP_BYTES_MAX.min(self.bytes() + step.room) {
+        if own.bytes() > MEMBERSHIP_BYTES_MAX {
             return Err(GroupError::Full);
         }
         let reply = own.heartbeat(request, env)?;

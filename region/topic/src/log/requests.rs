@@ -35,6 +35,7 @@ pub enum Requester {
     Delayed,
     GroupCoordinator,
     GroupHold,
+    GroupPage,
     LastMessage,
     LateCopies,
     LegacyGroups,

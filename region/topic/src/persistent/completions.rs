@@ -76,6 +76,7 @@ impl Topic {
             (Requester::Compaction, done) => self.compaction.complete(done, log, env),
             (Requester::Delayed, done) => self.delayed.complete(done, &mut self.path, env),
             (Requester::GroupCoordinator, done) => self.groups.complete(done, &self.path, env),
+            (Requester::GroupPage, Read { read, result }) => self.groups.handle_page((read, result), log, env),
             (Requester::LegacyGroups, done) => self.legacy_groups.complete(done, env.now.mono),
             (Requester::Locator, done) => self.locator.complete(done, log, env),
             (Requester::Offsets, done) => self.offsets.complete(done, log, env),

@@ -163,6 +163,7 @@ impl Topic {
             ManagedEvent::Persisted { ctx, position } => {
                 publishing.handle_persisted(ctx, position, log, &mut self.account, &mut replication.links, env);
                 self.coordinator.handle_persisted(position, log);
+                self.groups.handle_persisted(position, log);
                 self.admin.settle_termination(&mut self.path, env);
             }
             ManagedEvent::AddsUnknown { .. } => publishing.handle_adds_unknown(log, env),

@@ -111,7 +111,7 @@ impl IdStore {
     fn decode_row(&self, value: &[u8]) -> Result<IdRow, CorruptEntry> {
         let mut row: IdRow = serde_json::from_slice(value).map_err(|_| CorruptEntry)?;
         let missing = self.missing_revision.filter(|(_, before_ms)| row.used_ms < *before_ms);
-        row.revision = row.revision.or(missing.map(|(revision, _)| revision));
+        row.revision = row.revision.or_else(|| missing.map(|(revision, _)| revision));
         Ok(row)
     }
 

@@ -62,7 +62,7 @@ fn call(broker: &mut TestBroker, conn: u64, op: GroupOp) -> Option<Outcome> {
     let group = GroupRequest {
         request_id: 1,
         namespace: namespace(),
-        group: "g".to_owned(),
+        group: if op == GroupOp::List { String::new() } else { "g".to_owned() },
         op,
         isolation: api::group::Isolation::None,
     };
@@ -181,7 +181,7 @@ fn a_role_with_single_topics_uses_only_groups_that_list_it_and_only_its_topics()
         assert_eq!(matches!(events[..], [ClientEvent::Lookup { outcome: Ok(_), .. }]), may_look_up, "{events:?}");
     }
     assert_eq!(call(&mut broker, 2, GroupOp::Describe), Some(Err(GroupUnauthorized)));
-    assert_eq!(call(&mut broker, 2, GroupOp::List), Some(Ok(GroupReply::Listed(Vec::new()))));
+    assert_eq!(call(&mut broker, 2, GroupOp::List), Some(Ok(GroupReply::Listed { groups: Vec::new(), next: None })));
 
     let listed = BTreeSet::from(["bob".to_owned(), "eve".to_owned()]);
     grants.restrict_subscription(&SubscriptionName::parse("g").unwrap(), listed);
@@ -189,7 +189,9 @@ fn a_role_with_single_topics_uses_only_groups_that_list_it_and_only_its_topics()
     for conn in [1, 3] {
         assert_eq!(call(&mut broker, conn, GroupOp::Describe), Some(Err(GroupUnauthorized)));
     }
-    assert!(matches!(call(&mut broker, 2, GroupOp::List), Some(Ok(GroupReply::Listed(groups))) if groups.len() == 1));
+    assert!(
+        matches!(call(&mut broker, 2, GroupOp::List), Some(Ok(GroupReply::Listed { groups, .. })) if groups.len() == 1)
+    );
     broker.audited.clear();
     let outcomes = GroupReply::Each(vec![Ok(()), Err(TopicUnauthorized)]);
     assert_eq!(call(&mut broker, 2, commit(&[("t", 0), ("p", 0)], 6)), Some(Ok(outcomes)));

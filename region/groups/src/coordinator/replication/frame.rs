@@ -9,6 +9,7 @@ const TAKEOVER_REQUEST: u8 = 3;
 const TAKEOVER_RESPONSE: u8 = 4;
 
 /// A row of the table.
+#[derive(Debug)]
 pub(super) struct Item {
     pub key: Vec<u8>,
     /// Empty if the row is deleted.

@@ -87,7 +87,11 @@ impl Pair {
             replication.configure(self.roles[index], &targets, &mut f.coordinator, f.now);
             let takes_over = self.roles[index] == Serving && self.has_failed_over[index];
             replication.set_takeover_sources(if takes_over { &targets } else { &[] });
-            for (to, outgoing) in replication.take_outgoing(&mut f.coordinator, &catalog, f.now) {
+            let mut due = replication.take_outgoing(&mut f.coordinator, &catalog, f.now);
+            while f.read_pages() {
+                due.extend(replication.take_outgoing(&mut f.coordinator, &catalog, f.now));
+            }
+            for (to, outgoing) in due {
                 match outgoing {
                     Outgoing::Frame(frame) => self.network.push((1 - index, frame)),
                     Outgoing::Barrier(_) if self.lags => (),
@@ -102,6 +106,10 @@ impl Pair {
         let catalog = Namespace { topics: Topics(self.topics[to]), is_protected: self.is_protected };
         let (f, replication) = &mut self.regions[to];
         replication.handle_frame((IDS[1 - to], &frame), &mut f.coordinator, &catalog, f.now);
+        f.read_pages();
+        for (from, frame) in replication.take_held_frames() {
+            replication.handle_frame((from, &frame), &mut f.coordinator, &catalog, f.now);
+        }
     }
 
     fn run(&mut self, roles: [RegionRole; 2]) {
@@ -119,9 +127,10 @@ impl Pair {
 
 #[test]
 fn i1_a_region_that_is_not_behind_has_all_offsets_durably() {
-    for seed in 0..100 {
+    for seed in 0..130 {
         let mut rng = Rng::new(seed);
         let mut pair = Pair::new();
+        pair.regions.iter_mut().for_each(|(f, _)| f.evicts = seed >= 100);
         for _ in 0..200 {
             let any = usize::try_from(rng.below(pair.network.len().max(1) as u64)).unwrap();
             match rng.below(14) {
@@ -269,6 +278,50 @@ fn i8_a_new_primary_knows_when_it_has_the_offsets_of_another_standby() {
 
     pair.run([Serving, Standby]);
     assert!(!is_complete(&pair), "the next takeover asks again");
+}
+
+#[test]
+fn i8_a_standby_does_not_respond_before_it_has_found_its_stored_groups() {
+    let mut pair = Pair::new();
+    pair.regions[0].0.evicts = true;
+    pair.commit(50);
+    pair.restart(0);
+    let (f, replication) = &mut pair.regions[0];
+    replication.configure(Standby, &[IDS[1]], &mut f.coordinator, f.now);
+    replication.handle_frame((IDS[1], &Frame::TakeoverRequest.encode()), &mut f.coordinator, &f.topics, f.now);
+    assert_eq!(replication.take_outgoing(&mut f.coordinator, &f.topics, f.now), []);
+    assert_eq!(replication.next_deadline(), None);
+
+    pair.has_failed_over = [true; 2];
+    pair.run([Standby, Serving]);
+    assert!(pair.regions[1].1.has_offsets_of(IDS[0]));
+    assert_eq!(pair.replicated().map(|row| row.committed.offset), Some(50));
+}
+
+#[test]
+fn offsets_of_the_commit_log_are_durable_only_after_they_have_waited_for_their_pages() {
+    let mut f = Fixture::evicting(true);
+    let mut replication = GroupReplication::new(IDS[0], &mut f.coordinator);
+    f.call(commit(&Member::default(), -1, &["a"], 5)).unwrap();
+    f.fetch(&GroupOp::Delete);
+    let (key, value) = f.coordinator.table.rows(rows::OFFSETS).next().unwrap();
+    let mut row = OffsetRow::decode(value).unwrap();
+    row.committed.offset = 9;
+    let described = [Frame::Batch(0, vec![Item { key: key.to_vec(), value: row.encode(), time_ms: 0 }]).encode()];
+    f.settle();
+
+    let version = replication.apply_described(&described, &mut f.coordinator, &f.topics, f.now).unwrap();
+    assert_eq!(replication.apply_described(&described, &mut f.coordinator, &f.topics, f.now), None);
+    f.settle();
+    assert!(!replication.is_described_durable(version, &f.coordinator));
+    for _ in 0..2 {
+        f.read_pages();
+        replication.resume_described(&mut f.coordinator, &f.topics, f.now);
+    }
+    assert!(!replication.is_described_durable(version, &f.coordinator));
+    f.settle();
+    assert!(replication.is_described_durable(version, &f.coordinator));
+    assert_eq!(f.offsets(), [9]);
 }
 
 #[test]

@@ -20,6 +20,7 @@ fn add(fixture: &mut Fixture, txns: &mut TxnOffsets, txn: TxnId, generation: i32
     fixture.requests += 1;
     let to = Requester::Client { conn: ConnId(offset.cast_unsigned()), request_id: fixture.requests };
     let op = commit(generation, offset);
+    fixture.fetch(&op);
     txns.add(Some(txn), (to, "g".to_owned(), op), &mut fixture.coordinator, &fixture.topics, fixture.now);
     fixture.settle();
     fixture.responses.remove(&fixture.requests)
@@ -35,14 +36,14 @@ fn a_former_member_commits_nothing() {
 
 #[test]
 fn only_a_subscribed_group_keeps_the_partitions_in_which_it_has_no_offset() {
-    for is_subscribed in [true, false] {
-        let mut fixture = Fixture::new();
+    for (is_subscribed, evicts) in [(true, false), (false, false), (true, true), (false, true)] {
+        let mut fixture = Fixture::evicting(evicts);
         fixture.call(commit(-1, 5)).unwrap();
         if is_subscribed {
             fixture.form(vec![crate::coordinator::tests::join(&Member::default(), &["range"])]);
         }
         fixture.restart();
-        let lowest = |partition| fixture.coordinator.lowest_offsets(&partition, &fixture.topics).0;
+        let mut lowest = |partition| fixture.lowest_offsets(&partition);
         assert_eq!(lowest(partition(1)), [(None, 5)]);
         assert_eq!(lowest(partition(2)), Vec::from_iter(is_subscribed.then_some((None, 0))));
         assert_eq!(lowest(Partition { topic: "other".to_owned(), index: 2 }), []);
@@ -59,8 +60,8 @@ fn i4_an_older_connection_is_refused() {
 
 #[test]
 fn offsets_follow_the_outcome_through_crashes() {
-    for seed in 0..30 {
-        let mut fixture = Fixture::new();
+    for seed in 0..40 {
+        let mut fixture = Fixture::evicting(seed >= 30);
         let mut txns = TxnOffsets::default();
         let mut rng = Rng::new(seed);
         let mut pending = BTreeMap::new();
@@ -79,6 +80,9 @@ fn offsets_follow_the_outcome_through_crashes() {
             } else {
                 let decision = if rng.one_in(3) { Decision::Abort } else { Decision::Commit };
                 txns.end(txn, decision, &mut fixture.coordinator, &fixture.topics, fixture.now);
+                while fixture.read_pages() {
+                    txns.resume(&mut fixture.coordinator, &fixture.topics, fixture.now);
+                }
                 let late = add(&mut fixture, &mut txns, txn, -1, offset);
                 assert_eq!(late, (!is_lost).then_some(Err(GroupError::FencedProducer)), "I3");
                 assert_eq!(txns.take_ended(&fixture.coordinator).is_empty(), is_lost, "I3");
@@ -93,7 +97,15 @@ fn offsets_follow_the_outcome_through_crashes() {
             }
             assert_eq!(fixture.offsets(), committed, "seed {seed}");
             let lowest = pending.values().chain(&committed).min().map(|offset| (None, offset.cast_unsigned()));
-            assert_eq!(fixture.coordinator.lowest_offsets(&partition(1), &fixture.topics).0, Vec::from_iter(lowest));
+            if fixture.evicts {
+                // The floors may be too low until the next survey.
+                let floor = fixture.lowest_offsets(&partition(1)).first().copied();
+                assert!(lowest.is_none() || (floor.is_some() && floor <= lowest), "seed {seed}");
+                fixture.advance(std::time::Duration::from_secs(2));
+                fixture.lowest_offsets(&partition(1));
+                fixture.advance(std::time::Duration::from_millis(10));
+            }
+            assert_eq!(fixture.lowest_offsets(&partition(1)), Vec::from_iter(lowest), "seed {seed}");
             let are_stable = [
                 fixture.coordinator.are_stable("g", None),
                 fixture.coordinator.are_stable("g", Some(&[partition(1)])),
