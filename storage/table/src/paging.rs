@@ -1,4 +1,4 @@
-//! Keeps the rows of one kind in the log, with only a cache of them in memory (ADR 0070).
+//! Keeps the rows of one kind in the log, with only a cache of them in memory (ADR 0073).
 //!
 //! A change goes to the table's map as always. When the changed rows exceed the budget, the table merges them into *pages*, one range
 //! of keys after the other, and appends those to the log. A table that stays within its budget has no page.

@@ -1,4 +1,4 @@
-//! The work on groups whose offsets may be only in the log (ADR 0070).
+//! The work on groups whose offsets may be only in the log (ADR 0073).
 //!
 //! Every group keeps its [`super::Slot`] in memory, but its offsets are paged. A request waits until they are fetched. A *survey* reads all
 //! offsets in slices. The first one after a load counts them into the slots, and later ones compute the [`Floors`] for trimming.
