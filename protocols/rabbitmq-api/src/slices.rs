@@ -60,7 +60,7 @@ fn policy_bytes(policy: &str, namespace: &NamespaceName) -> u64 {
 
 /// The default applies if the service is not running, or has an older version.
 fn check_count(list: &str, limit: ObjectLimit, count: u64, summary: &Value) -> Result<()> {
-    let max = summary["limits"][list].as_u64().unwrap_or(LimitValues::default()[limit] as u64);
+    let max = summary["limits"][list].as_u64().unwrap_or_else(|| LimitValues::default()[limit] as u64);
     if count <= max {
         return Ok(());
     }

@@ -221,7 +221,7 @@ impl TestHost {
 impl MemoryEnv {
     fn complete_page_reads(&mut self) {
         for page in self.page_reads.extract_if(.., |_| self.rng.one_in(2)) {
-            let bytes = self.table.get(&crate::page_key(page)).and(self.pages.get(&page));
+            let bytes = self.table.get(&crate::page_key(page)).and_then(|_| self.pages.get(&page));
             self.events.push_back(Event::Page(page, bytes.cloned()));
         }
     }

@@ -85,7 +85,7 @@ impl Compaction {
     pub(crate) fn idle(&self, log: &TopicLog, now: base::Now) -> Idle {
         let Some(state) = &self.state else { return Idle::Forever };
         let engine = state.engine.as_ref().and_then(|engine| engine.next_deadline());
-        let has_deadline = engine.or(state.readers.next_deadline()).is_some();
+        let has_deadline = engine.is_some() || state.readers.next_deadline().is_some();
         if has_deadline || self.is_running() || state.is_truncating || state.deletion.is_some() {
             return Idle::No;
         }

@@ -202,7 +202,7 @@ impl PageIndex {
 
     /// Makes an entry the page of its range. A replayed one has a position, and is not kept in memory.
     pub(crate) fn replace(&mut self, range: KeyRange, rows: PageRows, version: Version, position: Option<Position>) {
-        self.split_at(&range.end);
+        self.split_at(&range.end); // I1
         self.split_at(&range.start);
         let replaced: Vec<Bytes> = self.pages.range(range.clone()).map(|(start, _)| start.clone()).collect();
         let mut is_referenced = false;

@@ -27,13 +27,15 @@ impl Options {
         }
     }
 
-    /// The options of a seed for each workload that publishes, in turn, on nodes that evict every idle topic.
+    /// The options of a seed for each workload that publishes, in turn, on nodes that evict every idle topic. Idle groups and
+    /// transactional ids are evicted too.
     pub fn of_eviction_seed(seed: u64, pins: &Pins) -> Self {
         let workloads: Vec<_> = Workload::ALL.into_iter().filter(|workload| *workload != Workload::Access).collect();
         // Replicated topics stay loaded.
         let single = pins.regions.is_none_or(|regions| regions == 1).then_some(Geography::Single);
         let pins = Pins { geography: pins.geography.or(single), ..pins.clone() };
-        Self { evicts: true, ..Self::compose(vec![workloads[seed as usize % workloads.len()]], seed, &pins) }
+        let composed = Self::compose(vec![workloads[seed as usize % workloads.len()]], seed, &pins);
+        Self { evicts: true, ..composed }.with_evicted_tables()
     }
 
     /// The options of a seed for producers that exceed the publish rate of their role.

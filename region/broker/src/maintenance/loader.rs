@@ -85,7 +85,7 @@ fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
 
 impl BackgroundLoader {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.round.as_ref().map(|round| round.due).or(earliest(self.next, self.repeat_at))
+        self.round.as_ref().map(|round| round.due).or_else(|| earliest(self.next, self.repeat_at))
     }
 
     pub(super) fn handle_policy_change(&mut self, now: Mono, scope: &TopicScope, core: &BrokerContext) {
