@@ -113,7 +113,7 @@ impl BrokerOptions {
             topic_cache_bytes: 16 << 20,
             cached_lag_bytes_max: 0,
             cache_bytes_max: 128 << 20,
-            idle_topic_bytes_max: 512 << 20,
+            idle_topic_bytes_max: 256 << 20,
             connections_max: 50_000,
             ordered_negative_ack: false,
             load_backlogs: true,

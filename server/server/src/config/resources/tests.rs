@@ -36,7 +36,9 @@ fn default_budgets_fit_every_machine() {
             let config = config(cores, mebibytes, "shards=auto").unwrap();
             let resources = config.resources();
             let total: u64 = resources.budgets().iter().map(|(_, bytes)| bytes).sum();
-            assert!(total <= resources.memory_limit_bytes / 3 * 2, "{resources}");
+            // The last third is for topics, connections and metadata. Idle topics get at most half of it.
+            assert!(total - resources.idle_topic_bytes <= resources.memory_limit_bytes / 3 * 2, "{resources}");
+            assert!(resources.idle_topic_bytes <= resources.memory_limit_bytes / 6, "{resources}");
             assert_eq!(config.warnings(), [""; 0]);
         }
     }
