@@ -289,6 +289,13 @@ fn idle_topics_are_evicted_and_loaded_again() {
 }
 
 #[test]
+fn a_new_topic_stays_loaded_until_its_record_has_arrived() {
+    for seed in [26, 37, 70] {
+        assert_passes(Kind::Eviction.options(seed), "eviction");
+    }
+}
+
+#[test]
 fn offline_mqtt_sessions_get_their_messages_from_pages() {
     for workload in [Workload::Mqtt, Workload::MqttShards] {
         assert_reaches(Kind::Workload(workload), &[Path::MqttPaged]);

@@ -46,6 +46,10 @@ impl Topics {
     fn try_evict(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) -> bool {
         let is_settled = !self.touched.contains(&slot) && !self.abandoned.has_any(slot);
         let Some(topic) = self.by_slot.get_mut(&slot).filter(|_| is_settled) else { return false };
+        // Until the record of a new topic has arrived, only the loaded topic shows that it exists.
+        if !env.core.directory.has_topic(topic.path.log.name()) {
+            return false;
+        }
         let unused = self.idle.save(topic);
         if unused.as_ref().is_some_and(|(_, due)| *due < env.now.mono + ACTION_WAIT) {
             return false;
