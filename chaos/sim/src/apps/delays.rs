@@ -25,7 +25,9 @@ const NEAR_MS_MAX: u64 = 12_000;
 
 pub(super) async fn run(app: App, layout: Layout) {
     let admins = layout.admins(&app);
-    app.history().late_ms_max = (layout.is_fault_free && !layout.options.has_owners()).then_some(LATE_MS_MAX);
+    // A run that evicts topics cuts the consumers off for seconds.
+    let stays_connected = layout.is_fault_free && !layout.options.has_owners() && !layout.options.evicts;
+    app.history().late_ms_max = stays_connected.then_some(LATE_MS_MAX);
     for (region, topic) in layout.places() {
         // An Exclusive subscription ignores delivery times, so it shows each message's id in its region.
         let audit = Subscription::new(region, topic, AUDIT, SubType::Exclusive);
