@@ -19,6 +19,8 @@ from tokens import Keys
 
 MIB = 1 << 20
 POLICY_VIOLATION = 44
+# What a namespace's idle transactional ids take of its tenant's memory, however many they are.
+ID_SUM_BYTES = 256
 DURABLE = ("subscriptions", "delays")
 
 
@@ -138,12 +140,11 @@ def suspension_unloads_and_loses_nothing(server, *_):
 
     until("the coordinator is ready", lambda: init_producer()[0] == 0)
     _, producer_id, epoch = init_producer()
-    before = kinds("paused", server)
 
     def suspend():
         tenant.limit(suspended=True)
-        left = {"metadata": kinds("paused", server)["metadata"], "transactions": before["transactions"] // 4}
-        until("only metadata and the rows of ids are left", lambda: kinds("paused", server) == left)
+        left = {"metadata": kinds("paused", server)["metadata"], "transactions": ID_SUM_BYTES}
+        until("only metadata and the sum of the ids' sizes are left", lambda: kinds("paused", server) == left)
 
     suspend()
     tenant.limit(suspended=False)
