@@ -65,8 +65,8 @@ def check_pressure(region: Region) -> None:
 
     for upload in uploads:
         upload.socket.close()
-    # The allocator returns freed memory only while it is in use.
-    until("the node is below its limit", lambda: delivers() and metric(region, "memory_pressure") != 2, 60)
+    until("the node is below its limit, without further traffic", lambda: metric(region, "memory_pressure") == 0)
+    assert delivers()
     client.close()
 
 

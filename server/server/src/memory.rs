@@ -25,6 +25,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 const POLLED_PERCENT: u64 = 60;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const SAMPLES_PER_EXPORT: u64 = 5;
+const SAMPLES_PER_RELEASE: u64 = 5;
 const RESIDENT_METRIC: &str = "meridian_memory_resident_bytes";
 const CORES_METRIC: &str = "meridian_cpu_cores";
 const LIMIT_METRIC: &str = "meridian_memory_limit_bytes";
@@ -101,6 +102,9 @@ pub(crate) fn watch(
         let mut pressure = Pressure::Normal;
         let mut applied = None;
         for sample in 0_u64.. {
+            if pressure > Pressure::Normal || sample.is_multiple_of(SAMPLES_PER_RELEASE) {
+                release_freed_memory(pressure);
+            }
             let resident = resident_bytes();
             if let Some(resident) = resident {
                 let next = pressure.next(percent_of(resident, limit));
@@ -125,6 +129,13 @@ pub(crate) fn watch(
             }
         }
     }
+}
+
+/// Returns memory to the system that has been free for a few seconds, and under pressure all of it. By itself the allocator does that
+/// only after many further allocations, so a quiet node would stay at its limit long after a burst.
+fn release_freed_memory(pressure: Pressure) {
+    let is_forced = pressure > Pressure::Normal;
+    mimalloc::collect(is_forced);
 }
 
 /// Waits for the next sample, or until the pressure rises. Within one interval, a tenant could take a small node from below its limit
