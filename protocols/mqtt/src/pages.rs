@@ -101,6 +101,10 @@ impl Pages {
         self.runs.insert(id, run);
     }
 
+    pub(crate) fn set_charge(&mut self, id: u64, charged_bytes: usize) {
+        self.runs.entry(id).and_modify(|run| run.charged_bytes = charged_bytes);
+    }
+
     pub(crate) fn remove(&mut self, id: u64) -> Option<Run> {
         let run = self.runs.remove(&id)?;
         self.entries -= run.entries;

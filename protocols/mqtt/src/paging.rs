@@ -7,7 +7,6 @@ use crate::limits::{Budget, NAMESPACE_PAGE_BYTES_MAX, PAGE_BYTES_MAX};
 use crate::namespace::Namespace;
 use crate::page_reads::{PageReads, Waiters};
 use crate::queues::PageContent;
-use crate::rows;
 use crate::window::Flight;
 use base::Mono;
 use service::{Env, Growth};
@@ -147,7 +146,7 @@ pub(crate) fn page_in(ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env
         && let Some((runs, bytes)) = ns.page_reads.take_finished()
     {
         budget.spend_on_bytes(bytes.as_ref().map_or(0, |bytes| bytes.len()));
-        let content = bytes.and_then(|bytes| rows::decode::<PageContent>(&bytes));
+        let content = bytes.and_then(|bytes| PageContent::decode(&bytes));
         for (id, holder) in runs {
             // The runs of a closed queue are about to be discarded.
             if ns.queues.queue(holder).is_none() {

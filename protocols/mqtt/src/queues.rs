@@ -73,6 +73,8 @@ pub(crate) struct Body {
     /// The entry whose holder is charged for it.
     charged_entry: Option<u64>,
     is_stored: bool,
+    /// It was read from a page, and a page is still charged for it. So it is not charged again when it is paged out.
+    is_copy: bool,
 }
 
 impl Body {
@@ -85,6 +87,7 @@ impl Body {
             entries: BTreeSet::new(),
             charged_entry: None,
             is_stored: false,
+            is_copy: false,
         })
     }
 
@@ -116,6 +119,8 @@ pub(crate) struct Queues {
     /// Durable entries below this id are stored, unless they are in `changed`.
     saved_below: u64,
     changed: BTreeSet<u64>,
+    /// Runs whose charge has changed since their row was written.
+    changed_runs: BTreeSet<u64>,
     /// Holders whose entries from this id on become durable with the next checkpoint.
     becoming_durable: BTreeMap<u64, u64>,
     obsolete_rows: VecDeque<[u8; 9]>,
@@ -439,7 +444,7 @@ impl Queues {
     }
 
     pub(crate) fn has_stale_rows(&self) -> bool {
-        !self.changed.is_empty() || !self.obsolete_rows.is_empty()
+        !self.changed.is_empty() || !self.changed_runs.is_empty() || !self.obsolete_rows.is_empty()
     }
 
     /// Continues to write the changes, and returns whether all are written. Removals come first, so that two rows of a session
@@ -452,6 +457,12 @@ impl Queues {
                 let body = rows::split_key(&key).filter(|_| Table::of(&key) == Some(Table::Bodies));
                 if !body.is_some_and(|(id, _)| self.has_body(id)) {
                     rows::remove(&key, env);
+                }
+                continue;
+            }
+            if let Some(id) = self.changed_runs.pop_first() {
+                if let Some(run) = self.pages.run(id) {
+                    rows::put(&Table::Runs.key(id), run, env);
                 }
                 continue;
             }

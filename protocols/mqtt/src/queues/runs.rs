@@ -4,8 +4,9 @@
 //! - I1  only entries that a checkpoint has committed are paged out, and they keep their ids and those of their bodies.
 //! - I2  one update replaces the rows of entries with that of their run, or the reverse. So after any crash an entry is in exactly
 //!   one of the two places.
+//! - I3  a body counts in at most one page, however many have a copy of it. One run of that page is charged for it.
 
-use super::{Body, Entry, Queues};
+use super::{Body, Entry, OVERHEAD_BYTES, Queues};
 use crate::limits::{Budget, MESSAGE_BYTES_MAX};
 use crate::mapping::Publication;
 use crate::pages::{PageRecord, RUNS_PER_PAGE, Run, page_of};
@@ -34,9 +35,22 @@ pub(crate) struct PageContent {
     bodies: BTreeMap<u64, (Publication, Option<u64>)>,
     /// The entries of each run, with their ids.
     runs: Vec<Vec<(u64, Entry)>>,
+    /// The bodies that are charged elsewhere (I3). They follow the other fields, unless there are none.
+    #[serde(skip)]
+    copies: BTreeSet<u64>,
 }
 
 impl PageContent {
+    fn encode(&self) -> Vec<u8> {
+        if self.copies.is_empty() { rows::encode(self) } else { rows::encode(&(self, &self.copies)) }
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (content, rest) = postcard::take_from_bytes(bytes).ok()?;
+        let copies = if rest.is_empty() { BTreeSet::new() } else { rows::decode(rest)? };
+        Some(Self { copies, ..content })
+    }
+
     fn median_expiry_ms(&self) -> Option<u64> {
         let mut times: Vec<u64> = self.bodies.values().filter_map(|(message, _)| message.expires_at_ms).collect();
         times.sort_unstable();
@@ -129,14 +143,14 @@ impl Queues {
     ) {
         let mut content = PageContent::default();
         let mut runs = Vec::new();
-        let held_bytes = self.holders.bytes();
         for (&holder, ids) in selection {
             budget.spend(ids.len() * ENTRY_STEPS);
             runs.push(self.move_to_page(holder, ids, is_window, &mut content));
         }
         // The bodies that are still in memory are charged there.
-        let freed_bytes = held_bytes - self.holders.bytes();
-        let body_bytes = freed_bytes.saturating_sub(runs.iter().map(|run| run.charged_bytes).sum());
+        content.copies.extend(content.bodies.keys().filter(|id| self.has_body(**id)));
+        let originals = content.bodies.iter().filter(|(id, _)| !content.copies.contains(id));
+        let body_bytes: usize = originals.map(|(_, (message, _))| OVERHEAD_BYTES + message.size()).sum();
         let repack_at_ms = content.median_expiry_ms().filter(|_| !is_window);
         let mut record = PageRecord { bytes: 0, repack_at_ms };
         if let Some(run) = runs.iter_mut().find(|run| run.holder == owner) {
@@ -145,7 +159,7 @@ impl Queues {
         }
 
         let page = new_page_id(env);
-        let value = rows::encode(&content);
+        let value = content.encode();
         budget.spend_on_bytes(value.len());
         env.write_page(page, &value);
         let mut puts = vec![(Table::Pages.key(page), rows::encode(&record))];
@@ -181,6 +195,7 @@ impl Queues {
                 run.bytes += entry.bytes() + body.bytes();
                 run.oldest_publish_time_ms = run.oldest_publish_time_ms.or(body.publish_time_ms);
                 content.bodies.entry(entry.body).or_insert_with(|| (body.publication.clone(), body.publish_time_ms));
+                content.copies.extend(body.is_copy.then_some(entry.body));
             }
             run.charged_bytes += entry.bytes();
             self.release_body(entry.body);
@@ -222,7 +237,24 @@ impl Queues {
         if self.pages.size_of(page_of(id)).is_none() {
             self.obsolete_rows.push_back(Table::Pages.key(page_of(id)));
         }
+        self.pass_on_charge(page_of(id), &run);
         Some(run)
+    }
+
+    /// Charges the largest remaining run of a page for the bodies that a removed run was charged for (I3).
+    fn pass_on_charge(&mut self, page: u64, removed: &Run) {
+        let body_bytes = removed.charged_bytes.saturating_sub(removed.entries * OVERHEAD_BYTES);
+        if body_bytes == 0 {
+            return;
+        }
+        let remaining = self.pages.runs_of(page).filter_map(|id| Some((id, *self.pages.run(id)?)));
+        let open = remaining.filter(|(_, run)| self.queue(run.holder).is_some());
+        let Some((id, mut run)) = open.max_by_key(|(_, run)| run.bytes) else { return };
+        self.holders.remove_run(&run);
+        run.charged_bytes = run.bytes.min(run.charged_bytes + body_bytes);
+        self.holders.add_run(id, &run);
+        self.pages.set_charge(id, run.charged_bytes);
+        self.changed_runs.insert(id);
     }
 
     /// Removes a run without reading it, and returns the number of its entries.
@@ -243,6 +275,7 @@ impl Queues {
         let Some(Run { holder, is_window, id_shift, .. }) = self.remove_run(id) else { return in_flight };
         let mut puts = Vec::new();
         let now_ms = env.now().wall_ms;
+        let is_page_in_use = self.pages.runs_of(page_of(id)).next().is_some();
         for (paged_id, paged) in content.runs.get((id - page_of(id)) as usize).into_iter().flatten() {
             budget.spend(ENTRY_STEPS);
             let Some((publication, publish_time_ms)) = content.bodies.get(&paged.body) else { continue };
@@ -252,7 +285,9 @@ impl Queues {
             }
             let entry_id = paged_id + id_shift;
             let entry = Entry { holder, body: paged.body + id_shift, ..paged.clone() };
+            let has_original = self.bodies.get(&entry.body).is_some_and(|body| !body.is_copy);
             let body = self.bodies.entry(entry.body).or_insert_with(|| Body::new(publication.clone()));
+            body.is_copy = !has_original && (is_page_in_use || content.copies.contains(&paged.body));
             body.publish_time_ms = *publish_time_ms;
             body.store(entry.body, budget, env);
             self.holders.count_loaded(holder, entry.bytes() + body.bytes());

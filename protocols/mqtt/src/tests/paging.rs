@@ -69,6 +69,49 @@ fn a_long_offline_queue_takes_little_memory_and_arrives_in_order() {
     assert_eq!([&broker.get("")["queuedBytes"], &broker.get("")["pagedBytes"]], [0, 0]);
 }
 
+fn queued_bytes(broker: &mut Broker) -> u64 {
+    broker.get("")["queuedBytes"].as_u64().unwrap()
+}
+
+/// Sessions that share 4 MB in pages.
+fn with_broadcast(names: &[&str]) -> Broker {
+    let mut broker = Broker::paging(1, 64 << 10);
+    names.iter().for_each(|name| offline(&mut broker, name, "t"));
+    produce(&mut broker, "t", 0..2000, 2000);
+    broker.elapse(5);
+    broker
+}
+
+#[test]
+fn shared_messages_count_once_after_sessions_have_read_them_and_left() {
+    let names = ["a", "b", "c", "d"];
+    let mut broker = with_broadcast(&names);
+    let before = queued_bytes(&mut broker);
+    for name in names.iter().chain(&names) {
+        let client = broker.connect(persistent(name));
+        broker.elapse(2);
+        broker.detach(client);
+        broker.elapse(5);
+        // Up to 64 KiB stay in memory, where they count again.
+        let after = queued_bytes(&mut broker);
+        assert!(after.abs_diff(before) <= 64 << 10, "{name}: {after} instead of {before}");
+    }
+    names.iter().for_each(|name| assert_resumes(&mut broker, name, 0..2000));
+}
+
+#[test]
+fn shared_messages_count_until_the_last_session_has_got_them() {
+    for names in [["a", "b"], ["b", "a"]] {
+        let mut broker = with_broadcast(&["a", "b"]);
+        assert_resumes(&mut broker, names[0], 0..2000);
+        broker.elapse(5);
+        assert_eq!(queued_bytes(&mut broker), 2000 * 2257);
+        broker.host.crash();
+        assert_eq!(queued_bytes(&mut broker), 2000 * 2257);
+        assert_resumes(&mut broker, names[1], 0..2000);
+    }
+}
+
 #[test]
 fn no_page_is_written_before_all_nodes_can_read_it() {
     let mut broker = Broker::paging(1, 1024);
