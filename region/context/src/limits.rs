@@ -245,6 +245,14 @@ impl Limits {
         )
     }
 
+    /// Whether a topic has used up its own publish or dispatch rate, whatever the rates above it.
+    pub fn is_topic_throttled(&self, now: Mono, slot: OwnerId) -> bool {
+        self.topics.get(&slot).is_some_and(|(publish, dispatch)| {
+            self.publish.waits_for(now, publish.topic_only()).is_some()
+                || self.dispatch.waits_for(now, dispatch.topic_only()).is_some()
+        })
+    }
+
     /// Records that a rate limit throttles a subscription. `own`: when the subscription's own limit ends.
     pub fn record_dispatch_throttled(&mut self, now: Now, slot: OwnerId, name: &TopicName, own: Option<Mono>) {
         let path = self.topics.get(&slot).and_then(|(_, id)| self.dispatch.waits_for(now.mono, *id));

@@ -475,6 +475,11 @@ impl Subscription {
         self.dispatcher.read_position()
     }
 
+    /// Whether a consumer has rejected an entry that is still unacknowledged. Such counts are only in memory.
+    pub fn has_redelivery_counts(&self) -> bool {
+        self.redeliveries.len() > 0
+    }
+
     /// Roughly the memory that it takes beyond that of an idle subscription. Takes constant time.
     pub fn memory_bytes(&self, ledger: &managed::ManagedLedger, outflow: &outflow::Outflow) -> usize {
         let pending = self.dispatcher.shared().map_or(0, |shared| shared.pending.len() + shared.replay.len());

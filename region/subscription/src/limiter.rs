@@ -21,6 +21,11 @@ impl LimiterSlot {
         Some(limiter)
     }
 
+    /// Whether the rate is used up at this time.
+    pub fn is_throttled(&self, now: Mono) -> bool {
+        self.limiter.as_ref().is_some_and(|limiter| limiter.wait_until(now) > now)
+    }
+
     pub fn restore(&mut self, limiter: Option<Box<RateLimiter>>) {
         self.limiter = limiter;
     }

@@ -9,9 +9,9 @@ use api::stats::{BacklogAgeScope, MetricsSource, TopicMetrics};
 use base::{SubscriptionName, TopicName};
 use context::BrokerOptions;
 use std::time::Duration;
-use tenancy::{InactiveTopics, Policies, Retention, TenantInfo, keys};
+use tenancy::{DispatchRate, InactiveTopics, Policies, Retention, TenantInfo, keys};
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandProducer, CommandSubscribe};
+use wire::pulsar::{CommandProducer, CommandRedeliverUnacknowledgedMessages, CommandSubscribe};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -173,6 +173,47 @@ fn a_topic_is_evicted_again_after_a_reader_has_left() {
     broker.close(2);
     broker.advance(2 * MINUTE);
     assert!(is_evicted(&broker));
+}
+
+#[test]
+fn a_backlog_shows_while_its_topic_is_loaded_again() {
+    let mut broker = evicted(0, |_| ());
+    broker.hold_meta = true;
+    broker.connect(2);
+    broker.subscribe(2, earliest(2, SubType::Shared));
+    assert!(!is_evicted(&broker));
+    assert_eq!(shown(&mut broker).0, 5);
+}
+
+#[test]
+fn a_rejected_message_keeps_its_redelivery_count_between_consumers() {
+    let mut broker = evicted(4, |_| ());
+    for expected in ["message 1 at 4 text", "message 1 at 4 text again 1", "message 1 at 4 text again 2"] {
+        broker.connect(2);
+        broker.subscribe(2, earliest(2, SubType::Shared));
+        broker.flow(2, 1);
+        assert_eq!(broker.lines(2).last().unwrap(), expected);
+        broker.send_command(2, CommandRedeliverUnacknowledgedMessages { consumer_id: 1, ..Default::default() });
+        broker.close(2);
+        broker.advance(2 * MINUTE);
+    }
+}
+
+#[test]
+fn a_topic_stays_loaded_while_its_rate_is_used_up() {
+    let rate = DispatchRate { dispatch_throttling_rate_in_msg: 1, rate_period_in_second: 600, ..Default::default() };
+    for is_of_topic in [true, false] {
+        let mut broker = with_budget(0, |policies| {
+            let rates =
+                if is_of_topic { &mut policies.topic_dispatch_rate } else { &mut policies.subscription_dispatch_rate };
+            rates.insert("east".to_owned(), rate);
+        });
+        fill(&mut broker, TOPIC, 5, 0);
+        broker.advance(2 * MINUTE);
+        assert!(!is_evicted(&broker));
+        broker.advance(30 * MINUTE);
+        assert!(is_evicted(&broker));
+    }
 }
 
 #[test]

@@ -69,9 +69,11 @@ impl Topics {
         };
         let mut list = Vec::with_capacity(slots.len());
         for slot in slots {
-            let stored = self.by_slot.get(&slot);
-            let stored = stored
-                .map(|topic| TopicMetrics { features: topic.feature_metrics(env.now.mono), ..topic.metrics(env) });
+            let stored = self.by_slot.get(&slot).map(|topic| match &topic.expected {
+                // It is being loaded again, and knows nothing yet.
+                Some(summary) => summary.metrics(topic.path.log.name().clone()),
+                None => TopicMetrics { features: topic.feature_metrics(env.now.mono), ..topic.metrics(env) },
+            });
             if let Some(mut one) = stored.or_else(|| self.non_persistent.get(&slot).map(|topic| topic.metrics(env))) {
                 one.namespace_counters = self.namespace_counters.add(slot, &one);
                 list.push(one);

@@ -138,11 +138,16 @@ impl Topic {
         let has_volatile_state = subs.index.has_volatile()
             || log.delays().as_used().is_some_and(|delays| delays.is_loading() || !delays.held().is_empty())
             || log.was_truncated()
-            || !log.tail_state().held.is_empty();
+            || !log.tail_state().held.is_empty()
+            || subs.by_id.values().any(|sub| sub.has_redelivery_counts());
+        // A new load would have the whole rate again.
+        let is_throttled = env.limits.is_topic_throttled(env.now.mono, log.slot())
+            || subs.by_id.values().any(|sub| sub.limiter.is_throttled(env.now.mono));
         has_requests
             || has_writes
             || has_transactions
             || has_volatile_state
+            || is_throttled
             || self.work_deadline().is_some()
             || context::offload_rules::has_work(env.core, log.ledger().store().record())
     }
