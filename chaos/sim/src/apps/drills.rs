@@ -189,13 +189,11 @@ async fn add_region(app: &App, layout: &Layout, added: usize) {
     let regions = json!(names).to_string();
     retry(app, async || request_primary(app, layout, Method::Post, &replication, &regions).await).await;
     let admin = layout.admin(app, added);
+    let record_path = format!("{GEO}/homes/{}", namespace());
+    let record = retry(app, async || request_primary(app, layout, Method::Get, &record_path, "").await).await;
+    admin.call(Method::Post, &record_path, &json!({ "do": "learn", "record": record }).to_string()).await;
     let policies = json!({ "replication_clusters": names }).to_string();
     retry(app, async || admin.create(&path, &policies).await).await;
-    let lacks_record = async || {
-        let record = admin.call(Method::Get, &format!("{GEO}/homes/{}", namespace()), "").await;
-        record["home"].is_null().then(|| format!("the new region has the primary record {record}"))
-    };
-    app.wait_for(lacks_record).await;
 
     change_failover(app, layout, "resume", AutoFailoverState::On).await;
     app.shared().unannounced_region = None;

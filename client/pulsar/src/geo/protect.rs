@@ -547,9 +547,14 @@ impl Regions {
                 return Err(Failure::refused(text));
             }
         }
-        primary::change(topology, namespace, Some(&wanted.primary), change).await?;
+        let (record, _) = primary::change(topology, namespace, Some(&wanted.primary), change).await?;
         self.call(&wanted.primary, "POST", &replication, Some(&json!(regions))).await?;
         for standby in &wanted.standbys {
+            // An older version refuses this without the namespace, and so does a region that does not replicate it yet. Both get the
+            // record below.
+            let learn = json!({ "do": "learn", "record": record });
+            self.send(standby, "POST", &format!("meridian/geo/homes/{}", namespace_path(namespace)), Some(&learn))
+                .await?;
             let created = self.send(standby, "PUT", &path, Some(&json!({ "replication_clusters": regions }))).await?;
             // P2
             if created.status != 409 {

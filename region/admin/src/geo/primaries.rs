@@ -129,9 +129,12 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.known_namespace(context)?;
-    let wish: ChangeBody =
-        call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
+    let wish: Result<ChangeBody, _> =
+        call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})");
+    // A new standby learns of the primary before it has the namespace, which it would otherwise serve itself.
+    let may_be_unknown = matches!(wish, Ok(ChangeBody::Learn { .. })) && is_operator(context, &call);
+    let namespace = if may_be_unknown { call.namespace()? } else { call.known_namespace(context)? };
+    let wish = wish?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
     let directory = context.directory();
     let is_protected = directory.is_protected(&namespace);
@@ -397,7 +400,8 @@ fn learn(
 ) -> Result<Option<PrimaryRecord>, ApiError> {
     record.check().map_err(|error| rejected(namespace, &error))?;
     // Its writer may have been removed since.
-    for region in record.home.iter().chain(&record.to) {
+    let has_namespace = context.directory().namespace(namespace).is_some();
+    for region in record.home.iter().chain(&record.to).filter(|_| has_namespace) {
         require_replicated(context, namespace, region)?;
     }
     let core = context.core;

@@ -27,6 +27,19 @@ fn change(fixture: &mut Fixture, body: Value) -> Value {
 }
 
 #[test]
+fn a_new_standby_learns_of_the_primary_before_it_has_the_namespace() {
+    let mut fixture = fixture();
+    let path = format!("{PRIMARIES}/acme/later");
+    let settle = json!({ "do": "settle", "home": "west", "term": 0, "step": 0 });
+    assert_eq!(fixture.rejected(Post, &path, &settle.to_string()).0, 404);
+
+    let record = change(&mut fixture, settle);
+    fixture.ok(Post, &path, &json!({ "do": "learn", "record": record }).to_string());
+    fixture.ok(Put, "/admin/v2/namespaces/acme/later", r#"{"replication_clusters":["east","west"]}"#);
+    assert_eq!(fixture.get(&path)["home"], "west");
+}
+
+#[test]
 fn switchover_changes_the_primary_region() {
     let mut bed = fixture();
     let initial = bed.get(PRIMARY);
