@@ -24,7 +24,9 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 /// From this percentage of the limit on, the resident size is also read between the samples.
 const POLLED_PERCENT: u64 = 60;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const SAMPLES_PER_EXPORT: u64 = 5;
+/// Without pressure, the accounts are reviewed one sample less often for each so many tenants, so idle ones cost no more CPU time.
+const TENANTS_PER_SAMPLE: usize = 250;
+const REVIEWS_PER_EXPORT: u64 = 5;
 const SAMPLES_PER_RELEASE: u64 = 5;
 const RESIDENT_METRIC: &str = "meridian_memory_resident_bytes";
 const CORES_METRIC: &str = "meridian_cpu_cores";
@@ -101,6 +103,8 @@ pub(crate) fn watch(
         let limit = resources.memory_limit_bytes;
         let mut pressure = Pressure::Normal;
         let mut applied = None;
+        let mut next_review = 0;
+        let mut reviews = 0_u64;
         for sample in 0_u64.. {
             if pressure > Pressure::Normal || sample.is_multiple_of(SAMPLES_PER_RELEASE) {
                 release_freed_memory(pressure);
@@ -113,9 +117,13 @@ pub(crate) fn watch(
                 }
                 metrics.gauge(RESIDENT_METRIC, "Resident size of the process.", &[], resident as f64);
             }
-            let tenants = accounts.review(pressure.restriction());
-            if sample.is_multiple_of(SAMPLES_PER_EXPORT) {
-                export(&tenants, &metrics);
+            if sample >= next_review || pressure > Pressure::High || applied != Some(pressure) {
+                let tenants = accounts.review(pressure.restriction());
+                if reviews.is_multiple_of(REVIEWS_PER_EXPORT) {
+                    export(&tenants, &metrics);
+                }
+                reviews += 1;
+                next_review = sample + 1 + (tenants.len() / TENANTS_PER_SAMPLE) as u64;
             }
             if applied.replace(pressure) != Some(pressure) {
                 let Ok(()) = shards.broadcast(pressure.budgets(&resources), Input::Memory).await else { return };
