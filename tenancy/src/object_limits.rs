@@ -29,6 +29,8 @@ pub enum ObjectLimit {
     Revocations,
     ResourceGroups,
     MetricSeries,
+    MeteredTenants,
+    TopicSubscriptions,
 }
 
 struct Definition {
@@ -42,7 +44,7 @@ const fn define(limit: ObjectLimit, key: &'static str, default: usize, unit: &'s
     Definition { limit, key, default, unit }
 }
 
-const COUNT: usize = 11;
+const COUNT: usize = 13;
 
 /// In the order of [`ObjectLimit`].
 const DEFINITIONS: [Definition; COUNT] = [
@@ -57,6 +59,8 @@ const DEFINITIONS: [Definition; COUNT] = [
     define(ObjectLimit::Revocations, "revocations", 10_000, "revocations"),
     define(ObjectLimit::ResourceGroups, "resource_groups", 1_000, "resource groups"),
     define(ObjectLimit::MetricSeries, "series_per_metric", 1_000, "series per metric"),
+    define(ObjectLimit::MeteredTenants, "tenants_in_metrics", 20_000, "tenants with usage metrics"),
+    define(ObjectLimit::TopicSubscriptions, "topic_subscriptions", 50_000, "subscriptions per topic"),
 ];
 
 impl ObjectLimit {

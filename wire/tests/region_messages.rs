@@ -33,6 +33,7 @@ fn a_message_has_the_bytes_of_a_record_under_its_reserved_key() {
         (RegionMessage::Inventory { announcement: body() }, policy("inventory", 0, Some("{}"))),
         (RegionMessage::Listeners { announcement: body() }, policy("listeners", 0, Some("{}"))),
         (RegionMessage::QuotaUsage { node: NodeId(7), report: body() }, policy("quota-use", 7, Some("{}"))),
+        (RegionMessage::Seals { message: body() }, policy("seals", 0, Some("{}"))),
         (RegionMessage::UsersRequest { tenant }, policy("users-request", 0, Some("acme"))),
         (RegionMessage::AclsRequest { namespace: namespace.clone() }, policy("users-request", 0, Some("acme/orders"))),
         (RegionMessage::KafkaNodes { announcement: body() }, policy("kafka/nodes", 0, Some("{}"))),

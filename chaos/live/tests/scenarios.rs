@@ -49,6 +49,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("quotas/admission.py", 12),
     // Idle topics are evicted on three nodes, and keep their backlogs and policies through a kill.
     waiting("idle_topics.py", 30),
+    // Two regions evict the topics and services of a protected namespace, and move it without loading them.
+    waiting("geo/idle_replicas.py", 30),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
     // A tenant's user logs in with every protocol on three nodes, and its connections end with its secret.

@@ -289,6 +289,30 @@ fn idle_topics_are_evicted_and_loaded_again() {
 }
 
 #[test]
+fn idle_replicas_are_evicted_through_moves_and_rebuilds() {
+    for seed in 0..6 {
+        assert_passes(Kind::Geo.options(seed).with_eviction(), "geo --evict");
+        let mut options = Kind::Protected.options(seed).with_eviction();
+        options.geo.primary.has_copies = true;
+        assert_passes(options, "protected --copies --evict");
+    }
+    // A slow link has a backlog for a replica that has no clients.
+    assert_passes(Kind::Workload(Workload::Lifecycle).options(19).with_eviction(), "lifecycle --evict");
+}
+
+#[test]
+fn idle_services_stop_and_run_again() {
+    for workload in [Workload::Mqtt, Workload::Amqp] {
+        let is_reached = (0..64).any(|seed| {
+            let result = simulate(Kind::Workload(workload).options(seed).with_eviction(), None, TraceMode::Nothing);
+            assert_eq!(result.violations, [], "{workload:?} --seed {seed} --evict");
+            result.reached.contains(&Path::ServiceEvicted)
+        });
+        assert!(is_reached, "{workload:?}");
+    }
+}
+
+#[test]
 fn a_new_topic_stays_loaded_until_its_record_has_arrived() {
     for seed in [26, 37, 70] {
         assert_passes(Kind::Eviction.options(seed), "eviction");

@@ -32,6 +32,7 @@ mod delivery_counts;
 mod dispatch;
 mod due;
 mod error;
+mod eviction;
 mod exchanges;
 mod expressions;
 mod filter;

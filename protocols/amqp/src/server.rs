@@ -11,7 +11,7 @@ use crate::queues::{Notice, VirtualHost};
 use crate::v091::{Code, Connection, Connections};
 use base::{Mono, earliest};
 use declarations::Declarations;
-use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Service, Table};
+use service::{AdminRequest, AdminResponse, ClientId, Env, Event, IdleState, Metric, Service, Table};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -132,6 +132,10 @@ impl Service for Server {
             }
             _ => host.handle_admin(request, env).map(|response| admin::with_peers(response, v091, v1)),
         }
+    }
+
+    fn idle_state(&self, env: &dyn Env) -> Option<IdleState> {
+        self.host.idle_state(env).filter(|_| !self.imports.is_running())
     }
 
     fn merge_state(&self, lost: &Table, current: &mut Table) {

@@ -69,6 +69,10 @@ impl Connections {
         self.deliveries.add(id);
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
     pub(crate) fn contains(&self, id: ClientId) -> bool {
         self.all.contains_key(&id)
     }

@@ -17,8 +17,8 @@ use api::hosted::{HostEvent, HostRequest, ServiceInput};
 use api::request::ClientRequest;
 use base::{Mono, Now, Rng, earliest};
 use service::{
-    AdminRequest, AdminResponse, Charge, ClientId, Event, Growth, Kind, MemoryKind, Metric, Service, StopReason,
-    Version,
+    AdminRequest, AdminResponse, Charge, ClientId, Event, Growth, IdleState, Kind, MemoryKind, Metric, Service,
+    StopReason, Version,
 };
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -53,6 +53,9 @@ pub struct Host {
     phase: Phase,
     /// The process is stopping, and still owns the service.
     is_shutting_down: bool,
+    /// The node waits for [`HostRequest::Idle`].
+    must_check_idle: bool,
+    is_evicted: bool,
     unconfirmed: OwnershipGate<Input>,
     /// By session; `None` is its end.
     from_broker: VecDeque<(usize, Option<ClientEvent>)>,
@@ -84,6 +87,8 @@ impl Host {
             },
             phase: Phase::Loading,
             is_shutting_down: false,
+            must_check_idle: false,
+            is_evicted: false,
             unconfirmed: OwnershipGate::default(),
             from_broker: VecDeque::new(),
             admin_requests: VecDeque::new(),
@@ -140,6 +145,11 @@ impl Host {
                 state.start_epoch(topics, cx);
             }
             Input::Node(HostEvent::Metadata(metadata)) => cx.config.metadata = metadata,
+            Input::Node(HostEvent::CheckIdle) => self.must_check_idle = true,
+            Input::Node(HostEvent::Evict) => {
+                self.is_evicted = true;
+                self.apply(now, Input::Node(HostEvent::Stop("the service is idle".into())));
+            }
             Input::Node(HostEvent::OwnershipConfirmed) => self.unconfirmed.confirm(),
             Input::Node(HostEvent::DispatchRate(rate)) => clients.deliveries.set_rate(now.mono, rate),
             Input::Node(HostEvent::Throttled(time)) => clients.deliveries.pause(now.mono, now.mono + time),
@@ -224,7 +234,30 @@ impl Host {
             self.env.cx.effects.push(Effect::Stopped(reason.clone()));
             self.phase = Phase::Stopped;
         }
+        if std::mem::take(&mut self.must_check_idle) {
+            let idle = self.idle_state().map(Box::new);
+            self.env.cx.request_node(HostRequest::Idle(idle));
+        }
         std::mem::take(&mut self.env.cx.effects)
+    }
+
+    fn idle_state(&self) -> Option<IdleState> {
+        let HostEnv { cx, clients, topics, state, deferred, .. } = &self.env;
+        let has_input = !self.from_broker.is_empty() || !cx.events.is_empty() || !clients.is_empty();
+        let has_requests =
+            !self.admin_requests.is_empty() || !self.admin_responses.is_empty() || !deferred.waiting.is_empty();
+        if self.phase != Phase::Running || has_input || has_requests || !state.is_idle() || !topics.is_idle() {
+            return None;
+        }
+        self.service.idle_state(&self.env)
+    }
+
+    pub fn was_evicted(&self) -> bool {
+        self.env.cx.config.metadata.memo.is_some()
+    }
+
+    pub fn is_evicted(&self) -> bool {
+        self.is_evicted
     }
 
     fn charge_tenant(&mut self) {

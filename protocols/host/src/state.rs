@@ -122,6 +122,10 @@ impl StateLog {
         self.pending_bytes > PENDING_BYTES_MAX
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.written <= self.durable && self.pending.is_empty() && self.restart_at.is_none()
+    }
+
     pub(crate) fn memory_bytes(&self) -> usize {
         self.table.memory_bytes() + self.pages.memory_bytes()
     }

@@ -244,6 +244,15 @@ impl TopicTasks {
         self.timers.next()
     }
 
+    /// Whether all messages and acknowledgements are durable, and no operation runs.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.tasks.values().all(|task| match &**task {
+            Task::Reader(reader) => !reader.is_busy(),
+            Task::Writer(writer) => !writer.is_busy(),
+            Task::Scan(_) | Task::Operation(_) => false,
+        })
+    }
+
     /// Closes the readers whose acknowledgements are durable, since a switchover waits for them. Returns whether all messages
     /// and acknowledgements are durable.
     pub(crate) fn close_idle(&mut self, cx: &mut Context) -> bool {

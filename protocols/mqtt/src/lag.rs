@@ -3,6 +3,7 @@
 use crate::holders::Queue;
 use crate::namespace::Namespace;
 use serde_json::{Value, json};
+use service::IdleState;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -33,6 +34,13 @@ pub(crate) fn list(ns: &Namespace, limit: usize, with_idle: bool) -> Value {
         items.push(item);
     }
     json!({ "items": items, "hasMore": all.next().is_some() || (with_idle && ns.sessions.len() > SCANNED_MAX) })
+}
+
+/// All items, each with its lag; `None` if they are too many for one response.
+pub(crate) fn all(ns: &Namespace) -> Option<Vec<(u64, String)>> {
+    let page = list(ns, IdleState::GROUPS_MAX, true);
+    let items = page["items"].as_array().filter(|_| page["hasMore"] == false)?;
+    Some(items.iter().map(|item| (item["lag"].as_u64().unwrap_or(0), item.to_string())).collect())
 }
 
 fn length(ns: &Namespace, holder: u64) -> usize {

@@ -92,6 +92,13 @@ pub(crate) struct Log {
 }
 
 impl Log {
+    /// Whether nothing is being published, routed or acknowledged.
+    pub(crate) fn is_idle(&self) -> bool {
+        let is_reading = self.consumer.is_none() || (self.is_subscribed && self.is_reading);
+        let has_messages = !self.pending.is_empty() || !self.inbox.is_empty() || !self.acks.is_empty();
+        is_reading && !has_messages && !self.is_searching() && !self.has_unsaved() && self.error.is_none()
+    }
+
     pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
         let client = if let Sender::Client(client) = sender { Some(client) } else { None };
         let ticket = if crate::retained::deletes(&message, env) {

@@ -9,9 +9,9 @@ use crate::recovery::Recovery;
 use crate::routing::Router;
 use crate::shards::Shards;
 use crate::split::{self, Split};
-use crate::{admin, connect, delivery, disconnect, input, merge, metrics, paging, publish};
+use crate::{admin, connect, delivery, disconnect, input, lag, merge, metrics, paging, publish};
 use base::{Mono, Now, earliest};
-use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service, StopReason, Table};
+use service::{AdminRequest, AdminResponse, Env, Event, IdleState, Metric, Service, StopReason, Table};
 use std::time::Duration;
 
 /// An expiry can be further away than a deadline can express.
@@ -310,6 +310,21 @@ impl Service for Machine {
         let response = admin::handle(&mut self.ns, request, env);
         self.advance_checkpoint(env);
         response
+    }
+
+    fn idle_state(&self, _: &dyn Env) -> Option<IdleState> {
+        let ns = &self.ns;
+        let is_loaded = self.split.is_none() && self.recovery.is_none() && ns.peers.shard.is_alone();
+        let has_work = ns.connections.len() > 0 || ns.wills.bytes > 0 || !ns.log.is_idle();
+        if !is_loaded || has_work || ns.sessions.len() + ns.groups.len() > IdleState::GROUPS_MAX {
+            return None;
+        }
+        // A session that was connected at a crash gets its time to return again in each run.
+        if ns.sessions.after("").any(|(_, session)| session.record.disconnected_at_ms.is_none()) {
+            return None;
+        }
+        let groups = lag::all(ns)?;
+        Some(IdleState { until: self.deadline, groups, hides_idle_groups: true, memo: None })
     }
 
     fn merge_state(&self, lost: &Table, current: &mut Table) {

@@ -115,6 +115,8 @@ pub enum AdminCommand {
     Revision {
         node: base::NodeId,
     },
+    /// One shard's topics of a namespace that a switchover must ask.
+    ActiveTopics(ActiveTopicsRequest),
     /// Replication lag of the next page of loaded topics.
     Lags {
         after: Option<OwnerId>,
@@ -146,6 +148,24 @@ pub enum AdminCommand {
     },
     /// This node's topics that have lost data which is not recorded.
     DamagedTopics,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActiveTopicsRequest {
+    pub shard: base::NodeId,
+    pub namespace: NamespaceName,
+    /// The target of the switchover.
+    pub target: RegionName,
+    /// The requester's `BrokerContext::listing_digest`.
+    pub digest: u64,
+}
+
+/// The reply to an [`ActiveTopicsRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActiveTopics {
+    /// The local names of the topics that are loaded, or that the target may lack something of; `None` if that is not known yet.
+    pub names: Option<Vec<String>>,
+    pub evicted: u64,
 }
 
 /// Where a survey continues.
@@ -337,6 +357,7 @@ pub enum AdminReply {
     Acked(Box<AckCheckResponse>),
     Drain(Box<TopicDrain>),
     Heard(Vec<OriginWatermark>),
+    ActiveTopics(ActiveTopics),
     Late(Box<crate::late::LateStatus>),
     Failed(AdminFailure),
     Compaction(RunState),

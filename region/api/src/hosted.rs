@@ -7,7 +7,7 @@ use crate::conn::{ConnId, Credentials};
 use crate::usage::Amount;
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
-use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Metadata, Permissions, Refusal, StopReason};
+use service::{AdminRequest, AdminResponse, ClientInfo, IdleState, Kind, Metadata, Permissions, Refusal, StopReason};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -106,6 +106,8 @@ pub enum HostRequest {
     AdminResponse(u64, AdminResponse),
     /// Gets [`HostEvent::OwnershipConfirmed`], unless the host must stop.
     ConfirmOwnership,
+    /// The response to [`HostEvent::CheckIdle`]; `None` if the service must keep running.
+    Idle(Option<Box<IdleState>>),
 }
 
 /// An event for a host.
@@ -129,6 +131,10 @@ pub enum HostEvent {
     RoleThrottled(Arc<str>, Direction, Duration),
     /// The host must end and close its session, for this reason.
     Stop(StopReason),
+    /// Gets [`HostRequest::Idle`].
+    CheckIdle,
+    /// Like `Stop`, for a host that has reported that it is idle. Its gauges keep their values.
+    Evict,
     /// No other node had taken over the service when the host sent its request.
     OwnershipConfirmed,
 }

@@ -119,6 +119,11 @@ pub enum ClientEffect {
         conn: ConnId,
         spec: Box<crate::hosted::HostSpec>,
     },
+    /// Remove the gauges of the evicted host that had this session.
+    ForgetHost {
+        conn: ConnId,
+        service: Box<crate::hosted::ServiceId>,
+    },
 }
 
 impl ClientEffect {
@@ -129,6 +134,7 @@ impl ClientEffect {
             | Self::Authenticated { conn }
             | Self::Close { conn, .. }
             | Self::StartHost { conn, .. }
+            | Self::ForgetHost { conn, .. }
             | Self::PauseReads { conn }
             | Self::ResumeReads { conn } => conn,
         }

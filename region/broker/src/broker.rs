@@ -28,6 +28,7 @@ use crate::replication::inventories::Inventories;
 use crate::replication::kafka::NodeAnnouncer;
 use crate::replication::listeners::ListenerAnnouncer;
 use crate::replication::policy_sync::PolicySync;
+use crate::replication::seals::Seals;
 use crate::replication::switchover::PrimaryState;
 use crate::router::TopicRouter;
 use crate::session::clients::Clients;
@@ -77,6 +78,7 @@ pub struct Broker {
     conversions: Conversions,
     deletions: PendingDeletions,
     barriers: Barriers,
+    seals: Seals,
     failover: Failover,
     txn_routing: TxnRouting,
     limit_usage: LimitUsage,
@@ -94,6 +96,7 @@ struct RouterUsers<'a> {
     txn_routing: &'a mut TxnRouting,
     deletions: &'a mut PendingDeletions,
     barriers: &'a mut Barriers,
+    seals: &'a mut Seals,
 }
 
 impl Broker {
@@ -128,6 +131,7 @@ impl Broker {
             conversions: Conversions::default(),
             deletions: PendingDeletions::default(),
             barriers: Barriers::default(),
+            seals: Seals::default(),
             failover: Failover::new(rng.fork("lease").next_u64()),
             txn_routing: TxnRouting::default(),
             topics: Topics::new(region, rng),
@@ -253,7 +257,17 @@ impl Broker {
     #[inline]
     fn split(&mut self, now: Now) -> RouterUsers<'_> {
         let Self {
-            sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing, deletions, barriers, ..
+            sessions,
+            schemas,
+            clients,
+            primaries,
+            maintenance,
+            sweeper,
+            txn_routing,
+            deletions,
+            barriers,
+            seals,
+            ..
         } = self;
         let router = TopicRouter {
             now,
@@ -279,6 +293,7 @@ impl Broker {
             txn_routing,
             deletions,
             barriers,
+            seals,
         }
     }
 

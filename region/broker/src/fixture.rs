@@ -135,7 +135,8 @@ impl TestBroker {
     /// A broker without any metadata.
     pub(crate) fn without_metadata(core: impl Fn() -> BrokerContext + 'static) -> Self {
         Self {
-            broker: Broker::new(core(), Rng::new(7)).with_protocol(&pulsar_protocol::Pulsar),
+            broker: Broker::new(core(), Rng::new(6 + u64::from(core().options.region.0)))
+                .with_protocol(&pulsar_protocol::Pulsar),
             core: Box::new(core),
             now: Now { mono: Mono(1_000_000_000), wall_ms: START_MS },
             inbox: VecDeque::new(),
@@ -332,7 +333,7 @@ impl TestBroker {
                 self.paused.remove(&conn.0);
             }
             ClientEffect::StartHost { conn, .. } => _ = self.events.entry(conn.0).or_default(),
-            ClientEffect::Authenticated { .. } => (),
+            ClientEffect::Authenticated { .. } | ClientEffect::ForgetHost { .. } => (),
         }
     }
 

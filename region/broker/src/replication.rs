@@ -11,4 +11,5 @@ pub(crate) mod kafka;
 pub(crate) mod lag;
 pub(crate) mod listeners;
 pub(crate) mod policy_sync;
+pub(crate) mod seals;
 pub(crate) mod switchover;

@@ -235,7 +235,7 @@ impl TopicRouter<'_> {
             &action
             && self.core.cluster.view().is_some()
         {
-            self.topics.drop_summaries(self.now.mono, bundle);
+            self.topics.drop_summaries(self.now.mono, bundle, self.core);
         }
         match action {
             OwnershipAction::Close(bundle) => {

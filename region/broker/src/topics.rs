@@ -13,9 +13,10 @@
 //! **Out of scope**  Whether a topic may be loaded here (`ownership`), what a topic does (`topic`).
 
 mod cache_usage;
+pub(crate) mod comparisons;
 pub(crate) mod deleting_namespaces;
 pub(crate) mod evicted;
-mod evicted_metrics;
+pub(crate) mod evicted_metrics;
 mod eviction;
 pub(crate) mod idle;
 pub(crate) mod ledger_ids;
@@ -35,6 +36,7 @@ mod totals;
 mod usage_flush;
 
 use crate::topics::cache_usage::CacheUsage;
+use crate::topics::comparisons::Comparisons;
 use crate::topics::evicted::EvictedTopics;
 use crate::topics::eviction::Eviction;
 use crate::topics::idle::{IdleTracker, UnusedSince};
@@ -91,6 +93,7 @@ pub(crate) struct Topics {
     pub(crate) idle: IdleTracker,
     pub(crate) eviction: Eviction,
     pub(crate) evicted: EvictedTopics,
+    pub(crate) comparisons: Comparisons,
     /// For the topics that close for their eviction: their inactivity, and when its next action is due.
     unused_of_closing: BTreeMap<OwnerId, (Box<UnusedSince>, Mono)>,
     /// While the sweep reads a page: the topics whose summaries in it may be outdated. `None`: all may be.
@@ -133,6 +136,7 @@ impl Topics {
             idle: IdleTracker::default(),
             eviction: Eviction::default(),
             evicted: EvictedTopics::default(),
+            comparisons: Comparisons::default(),
             unused_of_closing: BTreeMap::new(),
             closed_during_read: None,
             abandoned: AbandonedSubscriptions::default(),
@@ -194,10 +198,13 @@ impl Topics {
             }
             call => call,
         };
-        if let TopicCall::Admin { id, op } = &call
-            && let Some(reply) = self.evicted.get(name).and_then(|evicted| evicted.summary.reply_to(op))
-        {
-            return topic::call::reply::reply(env.out, *id, reply);
+        if let TopicCall::Admin { id, op } = &call {
+            if let Some(reply) = self.reply_from_summary(name, op, env) {
+                return topic::call::reply::reply(env.out, *id, reply);
+            }
+            // A standby that follows its primary's deletion expects no reply.
+            let is_deleted_here = matches!(op, TopicOp::Delete { .. }) && *id != api::io::AdminId(0);
+            self.comparisons.rebuilds += u64::from(is_deleted_here && env.core.is_mirror_of(name.namespace()));
         }
         let slot = self.slot_of(name).filter(|slot| !self.eviction.is_closing(*slot));
         let slot = slot.unwrap_or_else(|| self.open(name, create, env));
@@ -223,6 +230,10 @@ impl Topics {
         let topic = self.by_slot.get_mut(&slot)?;
         self.touched.insert(slot);
         Some(act(topic, env))
+    }
+
+    pub(crate) fn random_number(&self, purpose: &str) -> u64 {
+        self.rng.fork(purpose).next_u64()
     }
 
     /// Allocates an unused slot (I2).
@@ -358,6 +369,7 @@ impl Topics {
         }
         self.slow_loads.observe(topic, env);
         topic.charge_memory();
+        topic.report_limit_usage(env.core);
         topic.backlog.track_backlog(&topic.path.log, &topic.path.subs, env);
         self.abandoned.observe(topic, env.now.mono);
         if self.idle.observe(topic, env) {
@@ -379,7 +391,7 @@ impl Topics {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
             let share = classes.share(classes.of_topic(slot));
-            self.eviction.observe(topic, share, env.core.options.idle_topic_bytes_max);
+            self.eviction.observe(env.now.mono, topic, share, env.core);
             let read_path = topic.path.log.ledger().read_path();
             self.cache.record(slot, share, read_path.cache_bytes());
             self.blocks.record(slot, share, read_path.block_bytes());

@@ -81,6 +81,11 @@ pub struct BrokerOptions {
 }
 
 impl BrokerOptions {
+    /// False without a budget for idle topics.
+    pub fn evicts_topics(&self) -> bool {
+        self.idle_topic_bytes_max < u64::MAX
+    }
+
     pub fn has_kafka_port(&self) -> bool {
         self.kafka_address.is_some() || self.kafka_tls_address.is_some()
     }

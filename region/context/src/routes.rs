@@ -1,7 +1,8 @@
 //! The state of the route to each remote region.
 
 use crate::BrokerContext;
-use base::{Now, RegionId, RegionName};
+use base::{NamespaceName, Now, RegionId, RegionName};
+use membership::Owner;
 use parity::{GatewayStatus, RegionConnection};
 use wire::region::Lane;
 
@@ -73,5 +74,24 @@ impl BrokerContext {
     /// The number of a region that is registered as a cluster.
     pub fn region_number(&self, region: &RegionName) -> Option<RegionId> {
         self.region_numbers.get(region).copied()
+    }
+}
+
+impl BrokerContext {
+    /// The owner of each bundle of a namespace, with its epoch; none in a region of one shard.
+    pub fn bundle_owners<'a>(&'a self, namespace: &'a NamespaceName) -> impl Iterator<Item = (Owner, u64)> {
+        let known = self.cluster.view().zip(self.directory.namespace(namespace));
+        known.into_iter().flat_map(move |(view, policies)| {
+            let bundles = policies.bundles.ranges().map(move |range| (namespace.clone(), range));
+            bundles.map(|bundle| (view.owner(&bundle), view.epoch(&bundle)))
+        })
+    }
+
+    /// Changes with a namespace's bundles and their owners, and when its standbys become or stop being exact copies. Two shards with
+    /// the same digest agree on which topics each has.
+    pub fn listing_digest(&self, namespace: &NamespaceName) -> u64 {
+        let owners = self.bundle_owners(namespace).map(|(owner, epoch)| (owner == Owner::Unowned, epoch));
+        let copies_since = self.log_copies(namespace).map(|copies| copies.first_tenure.0);
+        tenancy::digest_of(&(owners.collect::<Vec<_>>(), copies_since))
     }
 }

@@ -61,6 +61,11 @@ impl UsageView {
         Some(tenant)
     }
 
+    /// The tenants that have any usage.
+    pub fn tenant_count(&self) -> usize {
+        self.tenants.len()
+    }
+
     /// The bytes that a namespace stores in logs, on all nodes.
     pub fn stored_bytes_of(&self, namespace: &NamespaceName) -> u64 {
         let records = self.records.range((namespace.clone(), NodeId(0))..).take_while(|((own, _), _)| own == namespace);

@@ -32,9 +32,32 @@ pub trait Service: Send {
     /// Its estimated memory without the rows of its [`State`]. The host charges both to the tenant after each `advance`.
     fn memory_bytes(&self) -> usize;
 
+    /// `None` unless it has no client and no work, and a later run could continue without a client noticing (ADR 0075).
+    fn idle_state(&self, _env: &dyn Env) -> Option<IdleState> {
+        None
+    }
+
     /// Adds to the `current` state what it lacks of a `lost` primary's, before `Started`. The two have no common history: the
     /// lost one arrived only after a failover. This call may take long.
     fn merge_state(&self, _lost: &Table, _current: &mut Table) {}
+}
+
+/// What remains in memory of a service that is evicted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IdleState {
+    /// When it has work again, if it gets no input.
+    pub until: Option<Mono>,
+    /// All items of its route `lag`, each with its lag, the longest first.
+    pub groups: Vec<(u64, String)>,
+    /// Whether that route leaves out the items without a lag, unless it has the parameter `idle`.
+    pub hides_idle_groups: bool,
+    /// The next run gets it as `Metadata::memo`, unless another node or region may have run the service meanwhile.
+    pub memo: Option<Arc<[u8]>>,
+}
+
+impl IdleState {
+    /// A service with more queues or sessions keeps running.
+    pub const GROUPS_MAX: usize = 1_000;
 }
 
 /// The host adds this row if the whole state of a shard other than 0 has arrived after a failover. The service removes it.

@@ -14,8 +14,8 @@ pub mod testing;
 
 pub use client::{ClientId, ClientInfo};
 pub use env::{
-    Blocker, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, LATE_STATE_KEY, Mode, PAGE_KEY_PREFIX,
-    ScanStart, Service, Start, State, StopReason, Ticket, Topics, page_key, page_of_key,
+    Blocker, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, IdleState, LATE_STATE_KEY, Mode,
+    PAGE_KEY_PREFIX, ScanStart, Service, Start, State, StopReason, Ticket, Topics, page_key, page_of_key,
 };
 pub use handshake::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
 pub use inspect::{AdminRequest, AdminResponse, Metric, MetricKind};

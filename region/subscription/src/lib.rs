@@ -475,9 +475,14 @@ impl Subscription {
         self.dispatcher.read_position()
     }
 
-    /// Whether a consumer has rejected an entry that is still unacknowledged. Such counts are only in memory.
-    pub fn has_redelivery_counts(&self) -> bool {
-        self.redeliveries.len() > 0
+    /// How often consumers have rejected each entry that is still unacknowledged. These counts are not in the cursor.
+    pub fn redelivery_counts(&self) -> impl ExactSizeIterator<Item = (Position, u32)> {
+        self.redeliveries.iter()
+    }
+
+    /// Takes the counts that it had before its topic was evicted.
+    pub fn restore_redelivery_counts(&mut self, counts: &[(Position, u32)]) {
+        self.redeliveries.extend(counts);
     }
 
     /// Roughly the memory that it takes beyond that of an idle subscription. Takes constant time.

@@ -144,6 +144,14 @@ impl RedeliveryCounts {
         }
     }
 
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = (Position, u32)> {
+        self.counts.iter().map(|(position, count)| (*position, *count))
+    }
+
+    pub(super) fn extend(&mut self, counts: &[(Position, u32)]) {
+        self.counts.extend(counts.iter().copied());
+    }
+
     pub(super) fn forget(&mut self, position: Position) {
         self.counts.remove(&position);
     }

@@ -23,6 +23,7 @@ mod kafka_admin;
 mod open;
 mod policies;
 mod rejoin;
+mod replica_eviction;
 mod settle;
 mod store_outage;
 mod txn_log;
@@ -37,11 +38,15 @@ use crate::compaction::Compaction;
 use crate::data_path::DataPath;
 use crate::persistent::open::SubscriptionLoad;
 use crate::stats::requests::StatsRequests;
+use context::BrokerContext;
+use tenancy::object_limits::{LimitUsage, ObjectLimit};
 
 /// Roughly the memory of one producer's sequence numbers.
 const SEQUENCE_BYTES: usize = 384;
 /// The same for a ledger in the log's list and in the metadata store. [`crate::TOPIC_BYTES`] covers the first two.
 const LEDGER_BYTES: usize = 384;
+/// A topic reports its subscriptions once they exceed this fraction (1/n) of their limit.
+const REPORTED_FRACTION: usize = 10;
 
 /// One loaded topic. Calls wait in `clients` until it is ready (I1), and `end` drops the effects of its log (I2).
 pub struct Topic {
@@ -59,6 +64,7 @@ pub struct Topic {
     rejoin: base::lazy_box::LazyBox<crate::rejoin::Rejoin>,
     pub account: Box<Account>,
     memory: tenancy::accounts::Charge,
+    limit_usage: Option<LimitUsage>,
     pub(crate) checkpointing: Checkpointing,
     pub backlog: BacklogGuard,
     pub clients: Clients,
@@ -78,6 +84,18 @@ impl Topic {
     /// Reports the topic's size to its tenant's account.
     pub fn charge_memory(&mut self) {
         self.memory.set(self.memory_bytes());
+    }
+
+    /// Reports the use of the limit on subscriptions, unless the topic has few.
+    pub fn report_limit_usage(&mut self, core: &BrokerContext) {
+        let limits = core.accounts.limits();
+        let used = self.path.subs.by_id.len();
+        if used <= limits.values[ObjectLimit::TopicSubscriptions] / REPORTED_FRACTION {
+            self.limit_usage = None;
+            return;
+        }
+        let usage = self.limit_usage.get_or_insert_with(|| limits.register(format!("topic {}", self.path.log.name())));
+        usage.set(ObjectLimit::TopicSubscriptions, used);
     }
 
     pub fn tenant_account(&self) -> &tenancy::accounts::Account {

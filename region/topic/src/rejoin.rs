@@ -294,6 +294,10 @@ impl Rejoin {
         self.job = Some(Job::Repairing { ticket, is_committing: true });
     }
 
+    pub(crate) fn is_idle(&self) -> bool {
+        self.job.is_none() && !self.has_unsent && self.storing.is_empty() && self.value_copy.is_none()
+    }
+
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let of_job = match &self.job {
             Some(Job::Awaiting(_, logs)) => logs.next_deadline(),

@@ -10,6 +10,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::{Subscription, SubscriptionOptions};
+use tenancy::object_limits::ObjectLimit;
 use tenancy::{CleanupPolicy, EffectivePolicies, KafkaCleanup, KafkaLog, Persistence, Rollover};
 
 /// Maximum distinct log options kept for sharing.
@@ -303,6 +304,7 @@ impl TopicSettings {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
+        options.cursors_max = core.accounts.limits().values[ObjectLimit::TopicSubscriptions];
         options.retention = log_retention(self, false);
         options.acks_min = self.acks_min();
         options.journal = self.journal(core);

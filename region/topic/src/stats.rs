@@ -5,7 +5,7 @@ pub mod drain_status;
 pub(crate) mod job;
 pub mod lags;
 pub mod missing_data;
-mod obstacles;
+pub(crate) mod obstacles;
 pub(crate) mod requests;
 mod subscription_lag;
 

@@ -7,18 +7,25 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/eviction.rs`.
 
+pub mod replicas;
+
+use crate::TopicEnv;
 use api::admin_command::{AdminReply, TopicOp};
 use api::group_admin::{KafkaOp, KafkaReply};
 use api::stats::{
     BacklogAgeScope, MetricsSource, SubscriptionBacklog, SubscriptionLag, SubscriptionMetrics, SubscriptionStats,
     SubscriptionTraffic, TopicMetrics, TopicStats, TopicStorage, TopicTraffic,
 };
-use base::{Mono, Now, SubscriptionName, TopicName};
+use base::{Mono, Now, Position, SubscriptionName, TopicName};
+use replicas::ReplicationSummary;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
+use tenancy::ServiceTopic;
 
 /// A topic with more subscriptions stays loaded, so that summaries are small.
 pub(crate) const SUBSCRIPTIONS_MAX: usize = 1_000;
+/// The same for the entries with a redelivery count, in all subscriptions.
+pub(crate) const REDELIVERY_COUNTS_MAX: usize = 200;
 
 /// Until when a component of a topic has nothing to do if it gets no input. The least value is that of the topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +46,11 @@ impl Idle {
     pub(crate) fn unless(is_busy: bool) -> Self {
         if is_busy { Self::No } else { Self::Forever }
     }
+}
+
+/// The broker itself uses its system topics, apart from those that only the host of a service reads.
+pub fn may_be_evicted(topic: &TopicName) -> bool {
+    !topic.is_system() || ServiceTopic::is_state(topic)
 }
 
 /// The wall time at which the monotonic clock reaches `at`, rounded up.
@@ -73,6 +85,9 @@ pub struct Summary {
     pub backlog_bytes: u64,
     #[serde(rename = "subs")]
     pub subscriptions: Box<[SubscriptionSummary]>,
+    /// `None` if the topic is not replicated.
+    #[serde(rename = "geo", default, skip_serializing_if = "Option::is_none")]
+    pub replication: Option<Box<ReplicationSummary>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +102,17 @@ pub struct SubscriptionSummary {
     /// Since when the oldest of them waits, in Unix milliseconds; `None` without one, or if it could not be read.
     #[serde(rename = "since", default, skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<NonZeroU64>,
+    /// The topic is replicated, and no other region has this subscription.
+    #[serde(rename = "local", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_local: bool,
+    /// How often consumers have rejected each unacknowledged entry.
+    #[serde(rename = "rejected", default, skip_serializing_if = "Option::is_none")]
+    pub redelivery_counts: Option<Box<RedeliveryCounts>>,
 }
+
+/// Behind a thin pointer, because few subscriptions have any.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RedeliveryCounts(pub(crate) Box<[(Position, u32)]>);
 
 fn is_zero(number: &u64) -> bool {
     *number == 0
@@ -103,12 +128,15 @@ impl Summary {
     pub fn heap_bytes(&self) -> usize {
         /// The counters of a shared string, and the allocator's rounding.
         const NAME_BYTES: usize = 24;
-        let of_subscription =
-            |sub: &SubscriptionSummary| size_of::<SubscriptionSummary>() + NAME_BYTES + sub.name.as_str().len();
-        self.subscriptions.iter().map(of_subscription).sum()
+        let of_subscription = |sub: &SubscriptionSummary| {
+            let counts = sub.redelivery_counts.as_ref().map_or(0, |counts| size_of_val(&*counts.0));
+            size_of::<SubscriptionSummary>() + NAME_BYTES + sub.name.as_str().len() + counts
+        };
+        let replication = self.replication.as_deref().map_or(0, ReplicationSummary::bytes);
+        self.subscriptions.iter().map(of_subscription).sum::<usize>() + replication
     }
 
-    pub fn metrics(&self, name: TopicName) -> TopicMetrics {
+    pub fn metrics(&self, name: TopicName, env: &TopicEnv<'_>) -> TopicMetrics {
         let of_subscription = |sub: &SubscriptionSummary| SubscriptionMetrics {
             backlog: sub.backlog(),
             ..SubscriptionMetrics::new(sub.name.clone(), SubscriptionTraffic::default())
@@ -117,14 +145,16 @@ impl Summary {
             source: MetricsSource::Summary,
             storage: self.storage(),
             subscriptions: self.subscriptions.iter().map(of_subscription).collect(),
+            replication: self.replicator_stats(env),
             ..TopicMetrics::new(name, TopicTraffic::default())
         }
     }
 
-    /// Whether surveys of groups send this operation to every topic. It changes nothing, and does not count as use.
+    /// Whether surveys of groups or of regions send this operation to every topic. It changes nothing, and does not count as use.
     pub fn is_survey(op: &TopicOp) -> bool {
         match op {
             TopicOp::DatedStats(scope) => *scope == BacklogAgeScope::Lag,
+            TopicOp::Drain | TopicOp::Heard => true,
             TopicOp::Kafka(op) => matches!(**op, KafkaOp::Offsets { time_ms: None }),
             _ => false,
         }

@@ -43,5 +43,5 @@ pub use receiver::{EntryAction, LinkReceiver, ReceiverEffect};
 pub use relay::{HOPS_MAX, RelayEffect, RelayRouter};
 pub use resume::{LinkResume, LogView};
 pub use routes::{ROUTE_LEN_MAX, Route, RouteTable};
-pub use sender::{LinkHealth, LinkSender, LinkTimes};
+pub use sender::{LinkHealth, LinkSender, LinkTimes, NO_CONNECTION};
 pub use tracker::{EntryOrder, OriginTracker, TrackerError};

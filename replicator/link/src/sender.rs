@@ -38,7 +38,7 @@ use backoff::RetryTimers;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
 use entry::{EntryFormat, FormatSet};
 use flow::Acknowledged;
-pub use health::{LinkHealth, LinkTimes};
+pub use health::{LinkHealth, LinkTimes, NO_CONNECTION};
 use plan::RemoteReplica;
 use reader::Reader;
 use std::num::NonZeroU64;

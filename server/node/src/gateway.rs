@@ -381,6 +381,8 @@ fn is_for_every_node(message: &RegionMessage) -> bool {
         | RegionMessage::QuotaUsage { .. }
         | RegionMessage::KafkaNodes { .. }
         | RegionMessage::NoKafkaPort => true,
+        // Each node responds for its own topics, and drops the responses for other nodes.
+        RegionMessage::Seals { .. } => true,
         // All nodes but the one that the message is for drop it.
         RegionMessage::KafkaGroups { .. } | RegionMessage::UnknownKafka(_) => true,
         // The broker forwards it to the voter, or to the shard that awaits the response.

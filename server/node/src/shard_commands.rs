@@ -137,6 +137,7 @@ fn target(command: &mut AdminCommand, core: &BrokerContext) -> Option<NodeId> {
             *after = (slot > 0).then_some(OwnerId(slot));
             return Some(me.shard(shard));
         }
+        AdminCommand::ActiveTopics(request) => Owner::Remote(request.shard),
         AdminCommand::FetchKeys { .. }
         | AdminCommand::CheckPassword { .. }
         | AdminCommand::ChargeRole { .. }

@@ -513,6 +513,7 @@ impl Shard {
                 let inbox = self.inboxes.add_host(conn);
                 self.executors.hosts.start(self.id.shard_index(), conn, *spec, inbox);
             }
+            ClientEffect::ForgetHost { service, .. } => self.executors.hosts.forget(&service),
             ClientEffect::PauseReads { conn } => self.with_write_buffer(conn, WriteBuffer::pause),
             ClientEffect::ResumeReads { conn } => self.with_write_buffer(conn, WriteBuffer::resume),
         }

@@ -82,7 +82,9 @@ pub enum CursorError {
     UnreadableUpdate { reason: String },
     #[error("{pending} cursor operations are pending, the limit is {pending_max} or 1 MiB; wait for them to complete")]
     Busy { pending: usize, pending_max: usize },
-    #[error("the managed ledger has {cursors_max} cursors, which is its limit; delete one first")]
+    #[error(
+        "the managed ledger has {cursors_max} cursors, which is its limit; delete one first, or raise [limits] topic_subscriptions"
+    )]
     TooManyCursors { cursors_max: usize },
     #[error("{what} of {size} exceeds the limit of {size_max}")]
     TooLarge { what: &'static str, size: usize, size_max: usize },

@@ -11,6 +11,8 @@ pub const VIRTUAL_HOST_NAME_PROPERTY: &str = "rabbitmq.name";
 /// It follows a change within about a second.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Metadata {
+    /// What the previous run has left for this one, if it was evicted here.
+    pub memo: Option<std::sync::Arc<[u8]>>,
     /// It never changes during a run of the service.
     pub shard: super::Shard,
     /// Identifies the state topic in this region, once that exists. A restore changes it, and the ids of all topics.

@@ -19,6 +19,7 @@ mod key {
     pub(super) const QUOTA_USAGE: &str = "quota-use";
     /// The value names a tenant for its users, or a namespace for its ACLs.
     pub(super) const RECORDS_REQUEST: &str = "users-request";
+    pub(super) const SEALS: &str = "seals";
     pub(super) const TRANSACTION: &str = "transaction";
     pub(super) const KAFKA_PREFIX: &str = "kafka/";
     pub(super) const KAFKA_NODES: &str = "kafka/nodes";
@@ -44,6 +45,8 @@ pub enum RegionMessage {
     UsersRequest { tenant: TenantName },
     /// Requests all ACLs of a namespace.
     AclsRequest { namespace: NamespaceName },
+    /// A page of the comparison of evicted topics, or a response to one.
+    Seals { message: Bytes },
     /// Between a transaction log and a coordinator or topic in another region.
     Transaction { message: Bytes },
     /// The Kafka addresses and the bundles of the region's nodes.
@@ -77,6 +80,7 @@ impl RegionMessage {
             }
             Self::UsersRequest { tenant } => record(key::RECORDS_REQUEST, tenant.to_string().into()),
             Self::AclsRequest { namespace } => record(key::RECORDS_REQUEST, namespace.to_string().into()),
+            Self::Seals { message } => record(key::SEALS, message.clone()),
             Self::Transaction { message } => record(key::TRANSACTION, message.clone()),
             Self::KafkaNodes { announcement } => record(key::KAFKA_NODES, announcement.clone()),
             Self::NoKafkaPort => RawRecord { key: key::KAFKA_NO_PORT.to_owned(), version: 0, value: None },
@@ -97,6 +101,7 @@ impl RegionMessage {
             key::LISTENERS => Some(Self::Listeners { announcement: value }),
             key::QUOTA_USAGE => Some(Self::QuotaUsage { node: NodeId(record.version), report: value }),
             key::RECORDS_REQUEST => Self::records_request(&value),
+            key::SEALS => Some(Self::Seals { message: value }),
             key::TRANSACTION => Some(Self::Transaction { message: value }),
             key::KAFKA_NODES => Some(Self::KafkaNodes { announcement: value }),
             key::KAFKA_NO_PORT => Some(Self::NoKafkaPort),

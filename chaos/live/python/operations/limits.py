@@ -50,7 +50,17 @@ def resource_groups(server: Server) -> None:
     assert "100% of the limit resource_groups: new ones are refused" in doctor(server)
 
 
+def subscriptions(server: Server) -> None:
+    path = "/admin/v2/persistent/public/default/orders/subscription"
+    for number in range(5):
+        server.http("PUT", f"{path}/s{number}")
+    response = server.ask("PUT", f"{path}/s5")
+    assert "[limits] topic_subscriptions" in str(response), response
+    until("the metric shows the use", lambda: used_percent(server, "topic_subscriptions") == 100, 60)
+
+
 if __name__ == "__main__":
     os.environ |= {"MERIDIAN_LIMITS__AMQP_QUEUES": "10", "MERIDIAN_LIMITS__RESOURCE_GROUPS": "1"}
+    os.environ["MERIDIAN_LIMITS__TOPIC_SUBSCRIPTIONS"] = "5"
     node = Server(sys.argv[1])
-    run_checks([queues, resource_groups], [node], node)
+    run_checks([queues, resource_groups, subscriptions], [node], node)

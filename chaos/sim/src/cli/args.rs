@@ -27,6 +27,7 @@ Options:
   --true-clocks       no clock drift
   --plain-format      some producers publish the plain entry format
   --evict-tables      groups and transactional ids are evicted at random, with a tiny budget
+  --evict             idle topics are evicted too, and clients are cut off for periods
   --object            the namespace has the storage class object
   --copies            the standbys of a protected namespace are exact copies
   --convert           they become exact copies during a run without failovers
@@ -82,6 +83,7 @@ pub(super) struct Args {
     has_true_clocks: bool,
     has_plain_format: bool,
     has_evicted_tables: bool,
+    has_eviction: bool,
     has_object_class: bool,
     has_copies: bool,
     protection_change: Option<ProtectionChange>,
@@ -129,6 +131,7 @@ impl Args {
             "--bug" => self.bug = Some(value.to_owned()),
             "--true-clocks" => self.has_true_clocks = true,
             "--plain-format" => self.has_plain_format = true,
+            "--evict" => self.has_eviction = true,
             "--evict-tables" => self.has_evicted_tables = true,
             "--object" => self.has_object_class = true,
             "--copies" => self.has_copies = true,
@@ -203,6 +206,9 @@ impl Args {
         if self.has_evicted_tables {
             options = options.with_evicted_tables();
         }
+        if self.has_eviction {
+            options = options.with_eviction();
+        }
         options.plain_format |= self.has_plain_format;
         options.geo.primary.has_copies |= self.has_copies && options.geo.primary.protected;
         if let Some(change) = self.protection_change {
@@ -230,7 +236,7 @@ fn applies(flag: &str, command: &str) -> bool {
         ("campaign" | "catch" | "mixed" | "system", _)
         | ("geo", "--regions")
         | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--shape")
-        | (_, "--copies" | "--convert" | "--unprotect" | "--wipes" | "--evict-tables") => true,
+        | (_, "--copies" | "--convert" | "--unprotect" | "--wipes" | "--evict" | "--evict-tables") => true,
         (_, name) => name != "--with" && kind_named(command).is_some_and(Kind::is_composed),
     }
 }

@@ -39,6 +39,8 @@ pub enum Path {
     /// An idle topic was evicted, and one was loaded again from its summary.
     TopicEvicted,
     TopicReloaded,
+    /// An idle MQTT or AMQP service had stopped.
+    ServiceEvicted,
     /// An MQTT device returned while offline queues were in pages.
     MqttPaged,
     JournalFlushed,

@@ -31,11 +31,16 @@ impl Options {
     /// transactional ids are evicted too.
     pub fn of_eviction_seed(seed: u64, pins: &Pins) -> Self {
         let workloads: Vec<_> = Workload::ALL.into_iter().filter(|workload| *workload != Workload::Access).collect();
-        // Replicated topics stay loaded.
+        // `--evict` covers several regions.
         let single = pins.regions.is_none_or(|regions| regions == 1).then_some(Geography::Single);
         let pins = Pins { geography: pins.geography.or(single), ..pins.clone() };
         let composed = Self::compose(vec![workloads[seed as usize % workloads.len()]], seed, &pins);
-        Self { evicts: true, ..composed }.with_evicted_tables()
+        composed.with_eviction()
+    }
+
+    /// The same run on nodes that evict whatever is idle.
+    pub fn with_eviction(self) -> Self {
+        Self { evicts: true, ..self }.with_evicted_tables()
     }
 
     /// The options of a seed for producers that exceed the publish rate of their role.

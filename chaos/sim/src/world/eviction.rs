@@ -36,5 +36,6 @@ pub(super) fn update(world: &mut World) {
     for stats in Vec::from_iter(stats) {
         world.history.scale.reached.extend((stats.evictions_total > 0).then_some(Path::TopicEvicted));
         world.history.scale.reached.extend((stats.reloads_total > 0).then_some(Path::TopicReloaded));
+        world.history.scale.reached.extend((stats.evicted_services > 0).then_some(Path::ServiceEvicted));
     }
 }

@@ -268,6 +268,7 @@ impl World {
             ClientEffect::Send { conn, bytes } => self.send_to_client(conn, bytes),
             ClientEffect::Emit { .. } => unreachable!("events are routed to inboxes"),
             ClientEffect::StartHost { conn, spec } => tasks::start_host(self, by, conn, *spec),
+            ClientEffect::ForgetHost { .. } => (),
             ClientEffect::Authenticated { conn } => self.set_authenticated(conn),
             ClientEffect::Close { conn, .. } => self.close_from_server(conn),
             ClientEffect::PauseReads { conn } => self.set_paused(conn, true),

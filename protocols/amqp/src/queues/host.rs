@@ -17,10 +17,11 @@ use crate::queues::store::Waiter;
 use crate::queues::stream_filter::StreamFilter;
 use crate::queues::value::{Table, Value};
 use crate::queues::{
-    admin, consume, dispatch, forward, lifecycle, names, operations, policy_admin, publish, release, requests, streams,
+    admin, consume, dispatch, eviction, forward, lifecycle, names, operations, policy_admin, publish, release,
+    requests, streams,
 };
 use base::Mono;
-use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Permissions};
+use service::{AdminRequest, AdminResponse, ClientId, Env, Event, IdleState, Metric, Permissions};
 use std::sync::Arc;
 
 /// In each turn, its owner calls [`Self::advance`] once and then [`Self::poll`] until that returns `None`. Calls for a client,
@@ -312,6 +313,10 @@ impl VirtualHost {
         policies.iter().try_for_each(|policy| policy_admin::admit(&self.parts, policy, env))?;
         policies.into_iter().for_each(|policy| policy_admin::insert(&mut self.parts, policy, env));
         Ok(())
+    }
+
+    pub(crate) fn idle_state(&self, env: &dyn Env) -> Option<IdleState> {
+        eviction::idle_state(&self.parts, env)
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {

@@ -26,6 +26,18 @@ pub(crate) fn list(parts: &Parts, request: &AdminRequest, limit: usize, env: &dy
     json!({ "items": items, "hasMore": has_more })
 }
 
+/// All items, each with its lag, as they will be once the queues have had no traffic for a while.
+pub(crate) fn all(parts: &Parts, env: &dyn Env) -> Vec<(u64, String)> {
+    let mut queues = Vec::from_iter(parts.queues.all());
+    queues.sort_by_key(|queue| (Reverse(lag(queue)), queue.name()));
+    let describe_idle = |queue: &Queue| {
+        let mut item = describe(queue, env);
+        item["rateOut"] = json!(0.0);
+        (lag(queue).unwrap_or(0), item.to_string())
+    };
+    queues.into_iter().map(describe_idle).collect()
+}
+
 /// A stream keeps the messages that its consumers have read, and only a running queue knows its length.
 fn lag(queue: &Queue) -> Option<u64> {
     (!queue.settings.is_stream() && queue.state() == "running").then(|| queue.length() + queue.unsettled)

@@ -7,6 +7,7 @@ use crate::queues::cleanup::{self, Remains};
 use crate::queues::definition::QueueDefinition;
 use crate::queues::delivery_counts::DELIVERY_COUNT;
 use crate::queues::error::{Error, ErrorKind};
+use crate::queues::eviction::{self, Memo};
 use crate::queues::limits::{INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_MESSAGES};
 use crate::queues::outbox::Purpose;
 use crate::queues::parts::Parts;
@@ -17,7 +18,6 @@ use crate::queues::released::Released;
 use crate::queues::store::{self, Waiter};
 use crate::queues::unforwarded::{Awaited, Unforwarded};
 use crate::queues::{forward, publish, purge};
-use base::earliest;
 use service::{ConsumerId, Env, Start};
 use std::time::Duration;
 
@@ -36,8 +36,9 @@ pub(crate) fn load(parts: &mut Parts, env: &mut dyn Env) {
     if parts.store.is_loaded() {
         return;
     }
+    let mut memo = eviction::read_memo(env);
     for (key, value) in parts.store.load(env) {
-        load_row(parts, &key, &value, env);
+        load_row(parts, &key, &value, &mut memo, env);
     }
     if parts.store.is_loaded() {
         parts.policies.start_sweep();
@@ -47,7 +48,7 @@ pub(crate) fn load(parts: &mut Parts, env: &mut dyn Env) {
 }
 
 /// Leaves a row of a later version alone.
-fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> Option<()> {
+fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], memo: &mut Memo, env: &mut dyn Env) -> Option<()> {
     match key.split_first()? {
         (&store::CLEANUP, _) => {
             let remains: Remains = serde_json::from_slice(value).ok()?;
@@ -69,6 +70,8 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
             parts.schedule.wake(id);
             if !queue.definition.survives_restart() {
                 delete(parts, id, "at a restart", env);
+            } else if let Some(memo) = memo.remove(queue.name()) {
+                memo.restore(queue);
             } else if queue.settings.is_auto_delete && queue.definition.had_consumer {
                 queue.auto_delete_at = Some(env.now().mono + RECONNECT_TIME);
             }
@@ -156,7 +159,7 @@ pub(crate) fn on_subscribed(parts: &mut Parts, reader: ConsumerId, env: &mut dyn
         parts.store.remove(store::TOMBSTONE, topic);
         parts.store.commit(env);
     }
-    if let Some(inherited) = &mut queue.inherited {
+    if let Some(inherited) = queue.inherited.as_mut().filter(|inherited| inherited.ends.is_none()) {
         inherited.before_ms = env.now().wall_ms;
         let job = parts.outbox.start(Purpose::FindInherited(reader), 0, 1);
         parts.outbox.track(env.find_ends(reader), job, None);
@@ -334,8 +337,7 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     let settings = &queue.settings;
     let is_counting = queue.barrier.stage != Stage::Idle;
     let is_unused = queue.rotation.members().len() == 0 && !is_counting && !queue.may_have_dead_letters();
-    let expires_at = settings.expires_ms.map(|ms| queue.used_at + Duration::from_millis(ms));
-    let expires_at = earliest(expires_at, queue.auto_delete_at).filter(|_| is_unused);
+    let expires_at = queue.expires_at().filter(|_| is_unused);
     if expires_at.is_some_and(|at| at <= now.mono) {
         return delete(parts, id, "because it was unused", env);
     }
@@ -360,8 +362,7 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         );
         parts.warnings.log(text, env);
     }
-    let head_expiry = queue.window.heads().map(|head| queue.expiry_of(head)).min().filter(|ms| *ms != u64::MAX);
-    let head_expires_at = head_expiry.map(|ms| now.mono + Duration::from_millis(ms.saturating_sub(now.wall_ms).max(1)));
+    let head_expires_at = queue.head_expires_at(now);
     let barrier_at = queue.barrier.pause_at().or_else(|| queue.publish_deadline()).filter(|at| now.mono < *at);
     if let Some(at) =
         [expires_at, barrier_at, queue.count_at, head_expires_at, queue.unpark_at].into_iter().flatten().min()

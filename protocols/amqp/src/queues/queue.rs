@@ -22,7 +22,7 @@ use crate::queues::traffic::Traffic;
 use crate::queues::unforwarded::Awaited;
 use crate::queues::window::{Cursor, Entry, Source, Window};
 use crate::queues::{filter, mapping, names, regions};
-use base::{FixedMap, Mono, Position, earliest};
+use base::{FixedMap, Mono, Now, Position, earliest};
 use selector::Rule;
 use service::{ClientId, ConsumerId, Env, MessageId, Received, Ticket, Version};
 use std::borrow::Cow;
@@ -432,6 +432,17 @@ impl Queue {
             env.set_reading(reader, is_reading);
             self.regulated_at = env.now().mono;
         }
+    }
+
+    /// When it is deleted, if it stays unused.
+    pub(crate) fn expires_at(&self) -> Option<Mono> {
+        earliest(self.settings.expires_ms.map(|ms| self.used_at + Duration::from_millis(ms)), self.auto_delete_at)
+    }
+
+    /// When the first message of any priority expires.
+    pub(crate) fn head_expires_at(&self, now: Now) -> Option<Mono> {
+        let expiry_ms = self.window.heads().map(|head| self.expiry_of(head)).min().filter(|ms| *ms != u64::MAX)?;
+        Some(now.mono + Duration::from_millis(expiry_ms.saturating_sub(now.wall_ms).max(1)))
     }
 
     /// Unix milliseconds.

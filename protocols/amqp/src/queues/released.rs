@@ -21,6 +21,10 @@ impl Released {
         self.through.is_empty()
     }
 
+    pub(crate) fn has_delivery_counts(&self) -> bool {
+        !self.delivery_counts.is_empty()
+    }
+
     pub(crate) fn memory_bytes(&self) -> usize {
         self.delivery_counts.len() * DELIVERY_COUNT_BYTES
     }

@@ -5,6 +5,7 @@ mod consumers;
 mod crashes;
 mod dead_letters;
 mod default_type;
+mod eviction;
 mod fixture;
 mod groups;
 mod lifecycle;

@@ -33,6 +33,10 @@ struct Import {
 }
 
 impl Imports {
+    pub(crate) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
     pub(crate) fn start(&mut self, request: &AdminRequest, host: &mut VirtualHost, env: &mut dyn Env) -> AdminResponse {
         let body: &Value = request.body.as_ref().unwrap_or_default();
         if flag(request, "dryRun")? {

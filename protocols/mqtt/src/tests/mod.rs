@@ -3,6 +3,7 @@
 mod bad_input;
 mod bridges;
 mod crashes;
+mod eviction;
 mod fixture;
 mod late_wills;
 mod limits;

@@ -2,24 +2,36 @@
 //!
 //! Queries all topics of the namespace, whichever nodes serve them, and sums the replies.
 
-use super::topic_scan::{Collector, scan};
+use super::topic_scan::{Collector, scan, scan_listed};
 use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
-use api::admin_command::{AdminReply, TopicDrain, TopicOp};
-use base::{NamespaceName, RegionName, TopicName};
+use api::admin_command::{ActiveTopicsRequest, AdminCommand, AdminReply, TopicDrain, TopicOp};
+use base::{Domain, NamespaceName, NodeId, RegionName, TopicName};
+use membership::Owner;
 use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// Maximum reasons listed in a response.
 const REASONS_MAX: usize = 10;
+/// After this time without the list of a shard, all topics are asked.
+const ACTIVE_TOPICS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The sum of the topics' replies to [`TopicOp::Drain`].
 struct DrainSum {
     /// The target of a switchover.
     to: Option<RegionName>,
     status: DrainStatus,
+}
+
+impl DrainSum {
+    fn finish(mut self, context: &Context<'_>, namespace: &NamespaceName) -> DrainStatus {
+        // The topics were judged for the target that the switchover had when the scan began.
+        self.status.drained &= self.to == target_of(context, namespace);
+        self.status
+    }
 }
 
 impl Collector for DrainSum {
@@ -102,11 +114,65 @@ fn separate_state(topic: &TopicName, context: &Context<'_>) -> String {
 }
 
 pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
-    drain_status(context, call.known_namespace(context)?, |_, status| {
-        // A switchover polls this, and does not need the lists.
-        let (missing_in, not_followed, local_subscriptions) = Default::default();
-        Ok(Step::Reply(json(&DrainStatus { missing_in, not_followed, local_subscriptions, ..status })))
-    })
+    let namespace = call.known_namespace(context)?;
+    match target_of(context, &namespace).filter(|_| context.core.options.evicts_topics()) {
+        Some(target) => drain_active_topics(context, namespace, target),
+        None => drain_status(context, namespace, reply_with_counts),
+    }
+}
+
+/// A switchover polls this, and does not need the lists.
+fn reply_with_counts(_: &Context<'_>, status: DrainStatus) -> Next {
+    let (missing_in, not_followed, local_subscriptions) = Default::default();
+    Ok(Step::Reply(json(&DrainStatus { missing_in, not_followed, local_subscriptions, ..status })))
+}
+
+/// While clients are paused: leaves out the evicted topics that the target has confirmed, so the pause does not grow with them.
+fn drain_active_topics(context: &Context<'_>, namespace: NamespaceName, target: RegionName) -> Next {
+    let core = context.core;
+    let digest = core.listing_digest(&namespace);
+    let remote = core.bundle_owners(&namespace).filter_map(|(owner, _)| match owner {
+        Owner::Remote(shard) => Some(shard),
+        Owner::Local { .. } | Owner::Unowned => None,
+    });
+    let shards: BTreeSet<NodeId> = remote.chain([core.options.node]).collect();
+    let request = |shard| ActiveTopicsRequest { shard, namespace: namespace.clone(), target: target.clone(), digest };
+    let commands = shards.into_iter().map(|shard| AdminCommand::ActiveTopics(request(shard))).collect();
+
+    let then = move |context: &Context<'_>, replies: Vec<AdminReply>| {
+        let mut names = Some(Vec::new());
+        let mut evicted = 0;
+        for reply in replies {
+            // A node of an older version does not know the request.
+            let AdminReply::ActiveTopics(active) = reply else {
+                return drain_status(context, namespace, reply_with_counts);
+            };
+            evicted += active.evicted;
+            names = names.zip(active.names).map(|(all, own)| [all, own].concat());
+        }
+        let Some(names) = names else {
+            return match evicted {
+                0 => drain_status(context, namespace, reply_with_counts),
+                _ => reply_with_counts(context, comparing(&target)),
+            };
+        };
+        let name_of = |local: &String| TopicName::new(Domain::Persistent, namespace.clone(), local).ok();
+        let mut topics: Vec<TopicName> = names.iter().filter_map(name_of).collect();
+        topics.sort_unstable();
+        let status = DrainStatus { drained: true, topics: evicted, ..DrainStatus::default() };
+        scan_listed(context, topics, TopicOp::Drain, DrainSum { to: Some(target), status }, move |context, sum| {
+            reply_with_counts(context, sum.finish(context, &namespace))
+        })
+    };
+    Ok(Step::BestEffort { commands, time: ACTIVE_TOPICS_TIMEOUT, then: Box::new(then) })
+}
+
+/// The status until the target has confirmed the evicted topics. Like a link that is opening, they count as one message.
+fn comparing(target: &RegionName) -> DrainStatus {
+    let mut status = DrainStatus::default();
+    status.behind.entry(target.clone()).or_default().messages = 1;
+    status.waits_for.push(format!("the idle topics are being compared with region {target}"));
+    status
 }
 
 pub(crate) fn drain_status(
@@ -116,10 +182,8 @@ pub(crate) fn drain_status(
 ) -> Next {
     let to = target_of(context, &namespace);
     let sum = DrainSum { to, status: DrainStatus { drained: true, ..DrainStatus::default() } };
-    scan(context, namespace.clone(), TopicOp::Drain, sum, move |context, mut sum| {
-        // The topics were judged for the target that the switchover had when the scan began.
-        sum.status.drained &= sum.to == target_of(context, &namespace);
-        then(context, sum.status)
+    scan(context, namespace.clone(), TopicOp::Drain, sum, move |context, sum| {
+        then(context, sum.finish(context, &namespace))
     })
 }
 

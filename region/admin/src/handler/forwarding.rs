@@ -58,6 +58,11 @@ pub(crate) fn destination(core: &BrokerContext, command: &AdminCommand) -> Desti
     if let AdminCommand::TenantView { node, .. } | AdminCommand::Revision { node } = command {
         return Destination::Node(*node);
     }
+    if let AdminCommand::ActiveTopics(request) = command
+        && !core.options.is_on_this_node(request.shard)
+    {
+        return Destination::Node(request.shard);
+    }
     let Some(topic) = routing_topic(&core.directory, command).filter(|_| core.cluster.view().is_some()) else {
         return Destination::Local;
     };

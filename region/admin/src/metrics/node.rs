@@ -16,6 +16,7 @@ const BROKER: &[Column<BrokerStats>] = &[
     sum("meridian_broker_topics_evicted", "Idle topics of which only a summary is in memory.", |own| number(own.evicted_topics)),
     sum("meridian_broker_topic_evictions_total", "Idle topics that were evicted.", |own| number(own.evictions_total)),
     sum("meridian_broker_topic_reloads_total", "Evicted topics that were loaded again.", |own| number(own.reloads_total)),
+    sum("meridian_broker_services_evicted", "MQTT and AMQP services that do not run because they are idle.", |own| number(own.evicted_services)),
     sum("meridian_broker_topics_truncated", "Loaded topics that a power loss may have shortened.", |own| number(own.truncated_topics)),
     sum("meridian_broker_topics_damaged", "Topics that have lost data which is neither restored nor given up.", |own| number(own.damaged_topics)),
     sum("meridian_broker_losses_recorded_total", "Ranges of lost data that were given up on this node.", |own| number(own.recorded_losses)),

@@ -5,9 +5,7 @@ use super::text::{Families, Labels};
 use api::usage::{Meter, Usage};
 use base::TenantName;
 use context::BrokerContext;
-
-/// Maximum tenants with series, in name order.
-const TENANTS_MAX: usize = 2_000;
+use tenancy::object_limits::ObjectLimit;
 
 /// In the order of [`Usage::fields`].
 const FAMILIES: [(&str, &str); 16] = [
@@ -40,12 +38,13 @@ pub(crate) struct TenantsUsage {
 
 impl TenantsUsage {
     pub(crate) fn of(core: &BrokerContext) -> Self {
+        let tenants_max = core.accounts.limits().values[ObjectLimit::MeteredTenants];
         let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
         let users = core.directory.users();
-        let users = users.tenants().take(TENANTS_MAX).map(|tenant| (tenant.clone(), users.count(tenant))).collect();
+        let users = users.tenants().take(tenants_max).map(|tenant| (tenant.clone(), users.count(tenant))).collect();
         let acls =
-            core.directory.acls().counts().take(TENANTS_MAX).map(|(tenant, count)| (tenant.clone(), count)).collect();
-        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count(), users, acls }
+            core.directory.acls().counts().take(tenants_max).map(|(tenant, count)| (tenant.clone(), count)).collect();
+        Self { shown: all.by_ref().take(tenants_max).collect(), left_out: all.count(), users, acls }
     }
 
     pub(crate) fn of_tenant(core: &BrokerContext, tenant: &TenantName) -> Self {

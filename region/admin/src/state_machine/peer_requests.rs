@@ -17,9 +17,11 @@
 //! (`peer`). Choosing the destination (`forwarding`).
 
 use super::effect::{AdminEffect, Requester};
-use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureCause, FailureKind, TopicOp};
+use api::admin_command::{
+    ActiveTopicsRequest, AdminCommand, AdminFailure, AdminReply, FailureCause, FailureKind, TopicOp,
+};
 use api::io::AdminId;
-use base::{Mono, NodeId, Now, TopicName, earliest};
+use base::{Domain, Mono, NodeId, Now, TopicName, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
 use membership::Owner;
@@ -51,8 +53,19 @@ pub(crate) struct PeerRequest<Op = TopicOp> {
     pub op: Op,
 }
 
+/// A request that names its shard itself.
+#[derive(Debug, Serialize, Deserialize)]
+struct ShardRequest {
+    revision: u64,
+    active_topics: ActiveTopicsRequest,
+}
+
 impl PeerRequest<AdminCommand> {
     fn decode(content: &[u8]) -> serde_json::Result<Self> {
+        if let Ok(ShardRequest { revision, active_topics }) = serde_json::from_slice(content) {
+            let topic = TopicName::min_in(Domain::Persistent, active_topics.namespace.clone());
+            return Ok(Self { revision, topic, op: AdminCommand::ActiveTopics(active_topics) });
+        }
         match serde_json::from_slice(content) {
             Ok(PeerRequest { revision, topic, op }) => {
                 Ok(Self { revision, topic: topic.clone(), op: AdminCommand::Topic { topic, op } })
@@ -110,6 +123,7 @@ impl PeerRequests {
             AdminCommand::Topic { topic, op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
             AdminCommand::Service { topic, request: op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
             AdminCommand::TenantView { request, .. } => serde_json::to_vec(&request),
+            AdminCommand::ActiveTopics(op) => serde_json::to_vec(&ShardRequest { revision, active_topics: op }),
             AdminCommand::Revision { .. } => Ok(REVISION_REQUEST.to_vec()),
             _ => unreachable!("forwarding: only topics have owners"),
         };
@@ -188,6 +202,10 @@ impl PeerRequests {
         let one = self.incoming.get_mut(&number)?;
         if one.phase != Phase::CatchingUp || core.known_revision() < one.request.revision {
             return None;
+        }
+        if matches!(one.request.op, AdminCommand::ActiveTopics(_)) {
+            one.phase = Phase::Running;
+            return Some(AdminEffect::Broker { id: AdminId(number), command: one.request.op.clone() });
         }
         one.phase = Phase::FindingOwner;
         let command = AdminCommand::FindOwner { topic: one.request.topic.clone() };

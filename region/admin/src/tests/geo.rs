@@ -156,7 +156,7 @@ fn a_large_namespace_is_drained_in_pages_that_count_each_topic_once() {
         fixture.ok(Put, &format!("/admin/v2/persistent/acme/orders/many-{number}"), "");
     }
     let id = fixture.start(Get, drain, "");
-    for _ in 0..2 {
+    for _ in 0..4 {
         assert!(fixture.response_to(id).is_none(), "it yields after each full page");
         fixture.advance(std::time::Duration::from_millis(1));
     }

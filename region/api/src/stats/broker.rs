@@ -13,6 +13,8 @@ pub struct BrokerStats {
     /// Topics that were evicted since startup, and evicted ones that were loaded again.
     pub evictions_total: u64,
     pub reloads_total: u64,
+    /// The MQTT and AMQP services that do not run because they are idle.
+    pub evicted_services: u64,
     /// Loaded topics that a power loss may have shortened.
     pub truncated_topics: u64,
     /// Topics that have lost data which is not recorded.

@@ -6,6 +6,7 @@
 
 use crate::broker::Broker;
 use crate::registrar::{SchemaSubmission, SchemaWait};
+use crate::replication::seals::drains;
 use crate::router::TopicRouter;
 use crate::session::authentication::password_queue::WaitingLogin;
 use crate::topics::DUE_AT_ONCE_MAX;
@@ -77,6 +78,10 @@ impl Broker {
                 unreachable!("the admin API forwards it")
             }
             AdminCommand::Lags { after } => reply::reply(&mut self.out, id, self.topics.lags(after, now, &self.core)),
+            AdminCommand::ActiveTopics(request) => {
+                let active = crate::replication::switchover::active_topics(&request, &mut self.topics, &self.core);
+                self.reply_to_admin(id, AdminReply::ActiveTopics(active));
+            }
             AdminCommand::Survey { from, scope } => {
                 let loader = &mut self.maintenance.loader;
                 let reply = crate::replication::lag::page(from, &scope, now, &self.topics, &self.core, loader);
@@ -211,6 +216,7 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
         // Replies once the topic is open.
         TopicOp::Create { .. } if topic.is_persistent() => TopicOp::LastMessageId,
         TopicOp::Create { .. } => TopicOp::Subscriptions,
+        TopicOp::Drain if exists => return drains::request(id, topic, router),
         op => op,
     };
     router.call(topic, create, TopicCall::Admin { id, op });

@@ -36,6 +36,7 @@ impl Broker {
         if has_changed {
             self.apply_primary(now, namespace);
         }
+        self.topics.comparisons.handle_primary_change(namespace, &self.core);
         self.inventories.announce_soon(now.mono);
         self.conversions.review_soon(now.mono, &self.core);
     }
@@ -78,6 +79,7 @@ impl Broker {
                 self.failover.tick_soon(now.mono, &self.core);
                 self.inventories.handle_region_up(now.mono);
                 self.core.inventories.handle_region_up(&region);
+                self.seals.compare_again(&region, &mut self.topics);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 // Records are not queued for a region that is down, so it may have missed any.
@@ -93,6 +95,7 @@ impl Broker {
             RegionEvent::Down { region, reason } => {
                 self.core.record_region_down(&region, reason, now);
                 self.topics.links.forget_region(&region);
+                self.seals.compare_again(&region, &mut self.topics);
                 self.router(now).with_persistent_topics(
                     |_| true,
                     |topic, env| topic.handle_region(&region, RegionState::Down, env),
@@ -171,6 +174,10 @@ impl Broker {
             RegionMessage::KafkaGroups { namespace, frame } => {
                 kafka::pass_to_coordinator(&from, &namespace, frame, &mut self.router(now));
             }
+            RegionMessage::Seals { message } => {
+                let RouterUsers { router, seals, .. } = &mut self.split(now);
+                seals.receive(&from, &message, router);
+            }
             RegionMessage::Transaction { message } => {
                 let RouterUsers { router, txn_routing, .. } = &mut self.split(now);
                 txn_routing.receive_from_region(&message, router);
@@ -189,6 +196,7 @@ impl Broker {
         if namespaces.is_empty() {
             return;
         }
+        self.seals.compare_again(region, &mut self.topics);
         self.router(now).with_persistent_topics(
             |name| namespaces.contains(name.namespace()),
             |topic, env| topic.handle_region(region, RegionState::Up, env),

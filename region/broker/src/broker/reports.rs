@@ -30,6 +30,7 @@ impl Broker {
             evicted_topics: self.topics.evicted.len() as u64,
             evictions_total: self.topics.eviction.evictions_total,
             reloads_total: self.topics.evicted.reloads_total,
+            evicted_services: self.clients.services.hosts.evicted_count() as u64,
             truncated_topics: self.topics.truncated.len() as u64,
             damaged_topics: self.topics.salvages.damaged(&self.core).count() as u64,
             recorded_losses: self.topics.salvages.recorded_total,
@@ -61,6 +62,7 @@ impl Broker {
         self.limit_usage.set(ObjectLimit::ShardSessions, self.sessions.len());
         self.limit_usage.set(ObjectLimit::Revocations, directory.revocations().len());
         self.limit_usage.set(ObjectLimit::ResourceGroups, directory.resource_groups().count());
+        self.limit_usage.set(ObjectLimit::MeteredTenants, self.core.usage.tenant_count());
     }
 
     /// The region's bundles whose owners host an MQTT or AMQP service.

@@ -43,6 +43,8 @@ timer_table! {
         Failover,
         PendingDeletions,
         Barriers,
+        /// Compares evicted topics with other regions.
+        Seals,
         ParkedLookups,
         /// The hosts of MQTT and AMQP.
         Services,
@@ -102,6 +104,7 @@ impl Broker {
             Timer::Failover => self.failover.next_deadline(),
             Timer::PendingDeletions => self.deletions.next_deadline(),
             Timer::Barriers => self.barriers.next_deadline(),
+            Timer::Seals => self.seals.next_deadline(&self.topics),
             Timer::ParkedLookups => self.clients.lookups.parked.next_deadline(),
             Timer::Services => self.clients.services.next_deadline(),
             Timer::PolicyRefresh => self.topics.refresh.next_deadline(),
@@ -175,6 +178,12 @@ impl Broker {
             Timer::Barriers => {
                 let RouterUsers { router, barriers, .. } = &mut self.split(now);
                 barriers.on_deadline(router);
+            }
+            Timer::Seals => {
+                if self.is_due(timer, now) {
+                    let RouterUsers { router, seals, .. } = &mut self.split(now);
+                    seals.step(router);
+                }
             }
             Timer::ParkedLookups => self.with_clients(now, |clients, env| clients.lookups.expire_parked(env)),
             Timer::Services => {

@@ -10,6 +10,7 @@ use crate::session::handles::revocation::{Permissions, RevocationScope};
 use crate::usage::storage_quota;
 use api::admin_command::TopicScope;
 use api::io::BrokerEffect;
+use api::usage::{Amount, Meter};
 use base::{NamespaceName, Now, RegionName};
 use context::BrokerContext;
 use meta_api::MetaEvent;
@@ -210,6 +211,7 @@ impl Broker {
                 }
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
                 router.topics.evicted.remove(topic);
+                router.topics.comparisons.forget_topic(topic);
                 inactive::handle_topic_gone(topic, router);
                 // If this node creates the topic again, its positions must follow those that other regions have from the old owner.
                 if topic.is_persistent() && router.core.cluster.view().is_some() && router.core.is_replicated(topic) {
@@ -231,7 +233,7 @@ impl Broker {
 
     /// Handles a record that is kept outside the directory; returns false for all others.
     fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
-        let RouterUsers { router, maintenance, .. } = &mut self.split(now);
+        let RouterUsers { router, maintenance, clients, .. } = &mut self.split(now);
         let key = event.key.as_str();
         if key.starts_with(keys::SCHEMAS) {
             if let Some(tenant) = router.core.schemas.apply(key, event.value.as_deref()) {
@@ -250,8 +252,12 @@ impl Broker {
         } else if let Some(directory) = key.strip_prefix(offload::keys::DIRECTORIES) {
             context::offload_rules::apply_marker(router.core, directory, event.value.as_deref());
         } else if key.starts_with(keys::USAGE) {
+            let before = traffic_at(key, router.core);
             if let Some(tenant) = router.core.usage.apply(event) {
                 storage_quota::apply(&tenant, router);
+            }
+            if let Some((namespace, _)) = traffic_at(key, router.core).filter(|after| Some(after) != before.as_ref()) {
+                clients.services.hosts.record_activity(now.mono, &namespace);
             }
         } else {
             if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
@@ -267,6 +273,13 @@ fn damage_alarm(key: &str, reason: &str) -> BrokerEffect {
     let consequence =
         if key.starts_with(keys::REVOKED_TOKENS) { "all these tokens are refused" } else { "it counts as absent" };
     BrokerEffect::Alarm { text: format!("metadata record {key} cannot be read, {consequence}: {reason}") }
+}
+
+/// The namespace of a usage record, with the messages that it counts as published, received and consumed.
+fn traffic_at(key: &str, core: &BrokerContext) -> Option<(NamespaceName, [Amount; 3])> {
+    let (namespace, node) = keys::read_usage_key(key)?;
+    let usage = core.usage.record(&namespace, node).map(|(_, usage)| usage).unwrap_or_default();
+    Some((namespace, [Meter::In, Meter::ReplicatedIn, Meter::Out].map(|meter| usage[meter])))
 }
 
 /// The namespace whose record has this key.

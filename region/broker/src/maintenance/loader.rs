@@ -77,6 +77,11 @@ pub(crate) fn has_work(policies: &EffectivePolicies, core: &BrokerContext) -> bo
         || policies.replication_clusters.iter().any(|region| region != core.directory.cluster_name())
 }
 
+/// Without a budget for idle topics, replication does not wait for the sweep.
+fn may_have_summary(name: &TopicName, core: &BrokerContext) -> bool {
+    (topic::summary::may_be_evicted(name) && core.options.evicts_topics()) || !core.is_replicated(name)
+}
+
 fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
     core.directory.has_topic_policies(namespace)
         || core.directory.has_kafka_topics(namespace)
@@ -177,7 +182,7 @@ impl BackgroundLoader {
         }
         if router.core.owner_of(name) == Owner::Unowned {
             self.begin_by(router.now.mono + START_DELAY);
-        } else if !router.topics.sweep.has_read_summaries() && !router.core.is_replicated(name) {
+        } else if !router.topics.sweep.has_read_summaries() && may_have_summary(name, router.core) {
             self.awaits_summaries = true;
             return None;
         }

@@ -8,6 +8,8 @@
 
 use crate::maintenance::loader::BackgroundLoader;
 use crate::topics::Topics;
+use crate::topics::evicted::Place;
+use crate::topics::evicted_metrics::{cursor_at, place_of};
 use api::admin_command::{AdminReply, SurveyCursor, TopicScope};
 use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
 use context::BrokerContext;
@@ -17,12 +19,16 @@ use std::ops::Bound;
 use tenancy::{EffectivePolicies, ServiceTopic, is_temporary_topic};
 
 pub(crate) const PAGE_SIZE: usize = 500;
+const SUMMARIES_PER_PAGE: usize = 8_192;
 /// Topics whose lag takes as long to collect as one weight unit of metrics.
 const LAGS_PER_WEIGHT: usize = 2;
 
 impl Topics {
-    /// The lag of the page of loaded topics that starts after `after`.
+    /// The lag of the page of topics that starts after `after`. The evicted topics that a region lacks messages of follow the loaded ones.
     pub(crate) fn lags(&mut self, after: Option<OwnerId>, now: Now, core: &BrokerContext) -> AdminReply {
+        if let Some(place) = after.and_then(place_of) {
+            return self.evicted_lags(place, now, core);
+        }
         let limit = self.pacer.weight(now.mono, after, self.by_name.len()) * LAGS_PER_WEIGHT;
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = self.by_slot.range((from, Bound::Unbounded));
@@ -35,7 +41,23 @@ impl Topics {
                 list.push((topic.path.log.name().clone(), links));
             }
         }
-        AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()) }
+        let first_evicted = (!self.comparisons.regions.is_empty()).then(|| cursor_at(Place::default()));
+        AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()).or(first_evicted) }
+    }
+
+    fn evicted_lags(&self, from: Place, now: Now, core: &BrokerContext) -> AdminReply {
+        let mut list = Vec::new();
+        let mut last_place = None;
+        for (read, (place, namespace, local, topic)) in self.evicted.topics_from(from).enumerate() {
+            if (read >= SUMMARIES_PER_PAGE || list.len() >= PAGE_SIZE) && last_place != Some(place) {
+                return AdminReply::Lags { list, last: Some(cursor_at(place)) };
+            }
+            last_place = Some(place);
+            if topic.summary.replicas(core).any(|(_, replica)| !replica.lag(now).is_zero()) {
+                list.extend(namespace.name_of(local).map(|name| (name, topic.summary.link_statuses(now, core))));
+            }
+        }
+        AdminReply::Lags { list, last: None }
     }
 }
 
@@ -101,6 +123,9 @@ fn state_of(
         Owner::Remote(_) => None,
         Owner::Unowned => Some(Err(Uncounted::Unowned)),
         Owner::Local { .. } => {
+            if let Some(summary) = topics.replicated_summary(name, core) {
+                return Some(Ok(summary.link_statuses(now, core)));
+            }
             let topic = topics.slot_of(name).and_then(|slot| topics.by_slot.get(&slot));
             let links = topic.filter(|topic| topic.is_ready()).and_then(|topic| {
                 let links = topic.link_statuses(now, core);

@@ -5,7 +5,8 @@
 //!   record. Each node measures that time on its monotonic clock, because its wall clock may differ from the writer's.
 
 use crate::router::TopicRouter;
-use api::admin_command::PrimaryStats;
+use crate::topics::Topics;
+use api::admin_command::{ActiveTopics, ActiveTopicsRequest, PrimaryStats};
 use base::{Mono, NamespaceName, Now};
 use context::BrokerContext;
 use context::outbox::Outbox;
@@ -128,6 +129,18 @@ pub(crate) fn confirm_by_record(key: &str, value: Option<&[u8]>, core: &mut Brok
     let ours = core.directory.primary(&namespace);
     let is_newer = value.is_some_and(|value| !matches!(context::primary::merge(ours, value, core), Ok(None)));
     (!is_newer && core.unconfirmed_primaries.confirm(&namespace)).then_some(namespace)
+}
+
+pub(crate) fn active_topics(request: &ActiveTopicsRequest, topics: &mut Topics, core: &BrokerContext) -> ActiveTopics {
+    let ActiveTopicsRequest { namespace, target, digest, .. } = request;
+    let evicted = topics.evicted.namespace(namespace).map_or(0, |evicted| evicted.len() as u64);
+    // Until this shard has seen the switchover begin, a client can still load an evicted topic and publish.
+    let has_begun = core.directory.primary(namespace).is_some_and(|record| record.to.as_ref() == Some(target));
+    if !has_begun || core.listing_digest(namespace) != *digest {
+        return ActiveTopics { names: None, evicted };
+    }
+    let active = topics.active_topics(namespace, target, core);
+    ActiveTopics { names: active.map(|names| names.map(|name| name.local().to_owned()).collect()), evicted }
 }
 
 fn has_remote_regions(namespace: &NamespaceName, core: &BrokerContext) -> bool {

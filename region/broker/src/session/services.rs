@@ -8,6 +8,7 @@
 //!
 //! **Tests**  `tests/services.rs`.
 
+mod evicted;
 pub(crate) mod hosts;
 mod placement;
 mod takeovers;
@@ -136,7 +137,7 @@ impl Services {
         };
         self.clients.insert(conn, client);
         self.set_expiry(conn, expires_at_ms);
-        self.hosts.add_client(host, conn);
+        self.hosts.add_client(env.now.mono, host, conn);
         if !is_forwarded {
             return Ok(ServiceEvent::Admitted { host, info: Box::new(info) });
         }
@@ -237,7 +238,7 @@ impl Services {
     pub(crate) fn close(&mut self, conn: ConnId, session: &mut Session, env: &mut SessionEnv<'_>) {
         self.set_expiry(conn, None);
         let Some(client) = self.clients.remove(&conn) else { return self.hosts.close(conn, env) };
-        self.hosts.remove_client(client.host, conn);
+        self.hosts.remove_client(env.now.mono, client.host, conn);
         let successor = client.session_key.and_then(|key| self.takeovers.remove(&key, conn));
         if let Some(successor) = successor.and_then(|conn| env.sessions.get_mut(&conn)) {
             successor.tenants.append(&mut session.tenants);

@@ -33,7 +33,7 @@ const WEST_GAP: u64 = 2 * FAILOVER_GAP;
 const OUTPUT: &str = "persistent://acme/orders/output";
 
 /// East is the primary, with a producer on connection 1.
-fn copied(set: impl Fn(&mut Policies)) -> Regions {
+pub(super) fn copied(set: impl Fn(&mut Policies)) -> Regions {
     protect(primary::regions(), set)
 }
 
@@ -62,7 +62,7 @@ fn retaining() -> Regions {
     copied(|policies| policies.retention = Some(Retention::new(-1, -1)))
 }
 
-fn connect_producer(regions: &mut Regions, at: usize) {
+pub(super) fn connect_producer(regions: &mut Regions, at: usize) {
     regions.brokers[at].close(1);
     regions.brokers[at].connect(1);
     regions.brokers[at].produce(1, named(1, "p"));
@@ -93,7 +93,7 @@ fn subscriptions(regions: &mut Regions, at: usize) -> Vec<String> {
 }
 
 /// What a new reader gets.
-fn read(regions: &mut Regions, at: usize, conn: u64) -> Vec<String> {
+pub(super) fn read(regions: &mut Regions, at: usize, conn: u64) -> Vec<String> {
     let start = wire::pulsar::MessageIdData { ledger_id: u64::MAX, entry_id: u64::MAX, ..Default::default() };
     let subscription = format!("reader-{conn}");
     let reader =
@@ -105,7 +105,7 @@ fn read(regions: &mut Regions, at: usize, conn: u64) -> Vec<String> {
     regions.texts(at, conn)
 }
 
-fn switch_over(regions: &mut Regions, from: usize) {
+pub(super) fn switch_over(regions: &mut Regions, from: usize) {
     let to = region(1 - from);
     let until_ms = regions.brokers[from].now.wall_ms + 10_000;
     change_primary(regions, from, PrimaryTransition::BeginSwitchover { to: to.clone(), until_ms });

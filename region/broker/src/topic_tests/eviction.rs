@@ -1,5 +1,7 @@
 //! Tests that idle topics leave memory, and that their policies, metrics and clients do not notice.
 
+mod replicated;
+
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
@@ -196,6 +198,7 @@ fn a_rejected_message_keeps_its_redelivery_count_between_consumers() {
         broker.send_command(2, CommandRedeliverUnacknowledgedMessages { consumer_id: 1, ..Default::default() });
         broker.close(2);
         broker.advance(2 * MINUTE);
+        assert!(is_evicted(&broker));
     }
 }
 

@@ -33,7 +33,9 @@ fn open(topic: &str) -> RegionFrame {
 /// Opens the link and returns this region's watermark.
 fn opened(broker: &mut TestBroker) -> Option<Position> {
     from_west(broker, open(TOPIC));
-    let frames = to_west(broker);
+    let mut frames = to_west(broker);
+    // A replica without clients also reports that it is idle.
+    frames.pop_if(|frame| matches!(frame, RegionFrame::AckSyncReply { payload, .. } if payload.starts_with(b"s{")));
     let [RegionFrame::Opened { link: LINK, watermark, .. }, _formats] = &frames[..] else { panic!("{frames:?}") };
     *watermark
 }

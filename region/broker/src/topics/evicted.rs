@@ -9,7 +9,7 @@
 //! **Tests**  `topic_tests/eviction.rs`.
 
 use crate::topics::idle::UnusedSince;
-use base::{Domain, NamespaceName, TopicName};
+use base::{Domain, NamespaceName, RegionId, TopicName};
 use context::BrokerContext;
 use membership::BundleId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,6 +111,17 @@ impl EvictedTopics {
         self.namespaces.range(id..).map(|(id, topics)| (*id, topics))
     }
 
+    /// All topics from a place on, each with its place, its namespace and its local name.
+    pub(crate) fn topics_from(
+        &self,
+        from: Place,
+    ) -> impl Iterator<Item = (Place, &NamespaceTopics, &str, &EvictedTopic)> {
+        self.namespaces_from(from.namespace).flat_map(move |(id, namespace)| {
+            let topics = namespace.from(if id == from.namespace { from.hash } else { 0 });
+            topics.map(move |(hash, local, topic)| (Place { namespace: id, hash }, namespace, local, topic))
+        })
+    }
+
     pub(crate) fn namespace(&self, name: &NamespaceName) -> Option<&NamespaceTopics> {
         self.namespaces.get(self.ids.get(name)?)
     }
@@ -152,6 +163,14 @@ impl EvictedTopics {
         if let Some(mut topic) = self.remove(name) {
             topic.summary.due_ms = NonZeroU64::new(due_ms.max(1));
             self.insert(name, topic, core);
+        }
+    }
+
+    /// Called when a region has another replica of the topic than its summary says.
+    pub(crate) fn remove_seal(&mut self, name: &TopicName, region: RegionId) {
+        let namespace = self.ids.get(name.namespace()).and_then(|id| self.namespaces.get_mut(id));
+        if let Some(topic) = namespace.and_then(|namespace| namespace.topics.get_mut(&key_of(name))) {
+            topic.summary.remove_seal(region);
         }
     }
 

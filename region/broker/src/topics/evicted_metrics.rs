@@ -10,11 +10,15 @@ use crate::topics::Topics;
 use crate::topics::evicted::{NamespaceTopics, Place};
 use api::admin_command::AdminReply;
 use api::stats::{MetricsSource, SubscriptionMetrics, SubscriptionTraffic, TopicMetrics, TopicTraffic};
-use base::{Domain, OwnerId, SubscriptionName, TenantName, TopicName};
+use base::{Domain, OwnerId, RegionName, SubscriptionName, TenantName, TopicName};
 use context::BrokerContext;
+use parity::Lag;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use topic::TopicEnv;
 use topic::settings::TopicSettings;
 use topic::summary::Summary;
+use topic::summary::replicas::replicator_stats;
 
 const LISTED_MAX: usize = 10_000;
 /// The topics and subscriptions that one page reads, and those that it lists. Each takes about a millisecond.
@@ -24,17 +28,17 @@ const LISTED_WEIGHT_MAX: usize = 512;
 const CURSOR_BIT: u64 = 1 << 55;
 
 /// The place at which a page begins, if it is one of evicted topics.
-pub(super) fn place_of(cursor: OwnerId) -> Option<Place> {
+pub(crate) fn place_of(cursor: OwnerId) -> Option<Place> {
     let bits = (cursor.0 & CURSOR_BIT != 0).then_some(cursor.0 & !CURSOR_BIT)?;
     Some(Place { namespace: (bits >> 32) as u32, hash: bits as u32 })
 }
 
-pub(super) fn cursor_at(place: Place) -> OwnerId {
+pub(crate) fn cursor_at(place: Place) -> OwnerId {
     OwnerId(CURSOR_BIT | u64::from(place.namespace) << 32 | u64::from(place.hash))
 }
 
 impl Topics {
-    pub(super) fn evicted_page(&self, tenant: Option<&TenantName>, from: Place, core: &BrokerContext) -> AdminReply {
+    pub(super) fn evicted_page(&self, tenant: Option<&TenantName>, from: Place, env: &TopicEnv<'_>) -> AdminReply {
         let share = match self.evicted.len() {
             ..=LISTED_MAX => usize::MAX,
             _ => (LISTED_MAX / self.evicted.namespace_count()).max(1), // I2
@@ -53,10 +57,10 @@ impl Topics {
             }
             let first = list.len();
             let hash = if id == from.namespace { from.hash } else { 0 };
-            let rest = add_part(namespace, hash, share.min(namespace.len()), &mut weight, &mut list);
+            let rest = add_part(namespace, hash, share.min(namespace.len()), &mut weight, &mut list, env);
             for topic in &mut list[first..] {
                 topic.namespace_counters = self.namespace_counters.of(&namespace.name);
-                add_limits(topic, core);
+                add_limits(topic, env.core);
             }
             if let Some(hash) = rest {
                 next = Some(Place { namespace: id, hash });
@@ -74,6 +78,7 @@ fn add_part(
     listed: usize,
     weight: &mut usize,
     list: &mut Vec<TopicMetrics>,
+    env: &TopicEnv<'_>,
 ) -> Option<u32> {
     // The larger the listed fraction, the more a topic weighs.
     let factor = (READ_WEIGHT_MAX / LISTED_WEIGHT_MAX * listed / namespace.len()).max(1);
@@ -95,26 +100,35 @@ fn add_part(
         part.select_nth_unstable_by_key(count, |(backlog, local, _)| (*backlog, *local));
     }
     let (largest, others) = part.split_at(count);
-    list.extend(largest.iter().filter_map(|(_, local, summary)| Some(summary.metrics(namespace.name_of(local)?))));
+    list.extend(largest.iter().filter_map(|(_, local, summary)| Some(summary.metrics(namespace.name_of(local)?, env))));
     if !others.is_empty() {
-        list.push(sum(namespace, others.iter().map(|(.., summary)| *summary))); // I1
+        list.push(sum(namespace, others.iter().map(|(.., summary)| *summary), env)); // I1
     }
     rest
 }
 
-fn sum<'a>(namespace: &NamespaceTopics, summaries: impl ExactSizeIterator<Item = &'a Summary>) -> TopicMetrics {
+fn sum<'a>(
+    namespace: &NamespaceTopics,
+    summaries: impl ExactSizeIterator<Item = &'a Summary>,
+    env: &TopicEnv<'_>,
+) -> TopicMetrics {
     let name = TopicName::min_in(Domain::Persistent, namespace.name.clone());
     let mut total = TopicMetrics::new(name, TopicTraffic::default());
     let topics = summaries.len() as u64;
     let mut subscriptions = 0;
     let mut backlog = 0;
+    let mut lags = BTreeMap::<&RegionName, Lag>::new();
     for summary in summaries {
+        for (region, replica) in summary.replicas(env.core) {
+            lags.entry(region).or_default().add(replica.lag(env.now));
+        }
         subscriptions += summary.subscriptions.len() as u64;
         backlog += summary.backlog();
         total.storage.storage_size += summary.storage_bytes;
         total.storage.offloaded_storage_size += summary.offloaded_bytes;
         total.storage.backlog_size += summary.backlog_bytes;
     }
+    total.replication = lags.into_iter().map(|(region, lag)| replicator_stats(region, lag, env.core)).collect();
     total.source = MetricsSource::Sum { topics, subscriptions };
     if let Ok(name) = SubscriptionName::parse("all") {
         let mut all = SubscriptionMetrics::new(name, SubscriptionTraffic::default());

@@ -13,11 +13,15 @@
 //!
 //! **Tests**  `topic_tests/eviction.rs`.
 
+mod replicas;
+
 use crate::topics::cache_usage::CacheUsage;
 use base::timers::Timers;
 use base::{Backoff, Mono, OwnerId, RequestId, earliest};
+use context::BrokerContext;
 use context::scheduling::{SchedulingClass, Share};
 use meta_api::MetaResponse;
+use replicas::IdleReplicas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use topic::Topic;
@@ -31,10 +35,14 @@ const GRACE: Duration = Duration::from_millis(100);
 const RETRY: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_secs(30));
 /// After this many attempts, other topics are selected in its place.
 const QUICK_ATTEMPTS: u32 = 8;
+/// Roughly the memory that replication to one region adds to a topic.
+const LINK_BYTES: usize = 24 << 10;
 
 #[derive(Debug, Default)]
 pub(crate) struct Eviction {
     idle: CacheUsage,
+    /// The replicated ones among them.
+    replicas: IdleReplicas,
     /// The selected topics whose memory is expected to be free soon.
     leaving: CacheUsage,
     /// For each selected topic, the attempts so far.
@@ -44,6 +52,8 @@ pub(crate) struct Eviction {
     closing: BTreeMap<OwnerId, Option<OwnerId>>,
     /// Each waiting instance, with the response to its first request.
     successors: BTreeMap<OwnerId, Option<(RequestId, MetaResponse)>>,
+    /// The idle topics that another region has evicted. They are selected first, whatever the budget.
+    following: BTreeSet<OwnerId>,
     /// The tenants that may be over their limit for caches.
     short: BTreeSet<SchedulingClass>,
     /// When to select topics next.
@@ -63,7 +73,8 @@ pub(super) enum Departure {
 
 impl Eviction {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.timers.next(), self.review_at.map(|at| at.max(self.paused_until)))
+        let review_at = earliest(self.review_at, self.replicas.next_deadline());
+        earliest(self.timers.next(), review_at.map(|at| at.max(self.paused_until)))
     }
 
     /// Called when the budget has changed.
@@ -80,19 +91,28 @@ impl Eviction {
     }
 
     /// Called after a topic has settled.
-    pub(super) fn observe(&mut self, topic: &mut Topic, share: Share, bytes_max: u64) {
-        if !topic.is_evictable() {
+    pub(super) fn observe(&mut self, now: Mono, topic: &mut Topic, share: Share, core: &BrokerContext) {
+        if !topic.is_evictable(core) {
             return self.record_use(topic); // I1
+        }
+        let slot = topic.path.log.slot();
+        if topic.is_evicted_elsewhere() && !self.attempts.contains_key(&slot) {
+            self.following.insert(slot);
+            self.review_now();
         }
         if topic.is_listed_for_eviction {
             return;
         }
         topic.is_listed_for_eviction = true;
-        self.idle.record(topic.path.log.slot(), share, topic.memory_bytes() as u64);
+        let regions = topic.path.log.settings().remote_regions.len();
+        self.idle.record(slot, share, (topic.memory_bytes() + regions * LINK_BYTES) as u64);
+        if regions > 0 && core.options.evicts_topics() {
+            self.replicas.add(now, slot);
+        }
         if topic.tenant_account().cache_excess() > 0 {
             self.short.insert(share.class);
         }
-        if self.idle.total() > bytes_max || !self.short.is_empty() {
+        if self.idle.total() > core.options.idle_topic_bytes_max || !self.short.is_empty() {
             self.review_now();
         }
     }
@@ -102,7 +122,9 @@ impl Eviction {
         if std::mem::take(&mut topic.is_listed_for_eviction) {
             let slot = topic.path.log.slot();
             self.idle.forget(slot);
+            self.replicas.remove(slot);
             self.leaving.forget(slot);
+            self.following.remove(&slot);
             self.attempts.remove(&slot);
             self.timers.set(slot, None);
         }
@@ -110,12 +132,13 @@ impl Eviction {
 
     /// Selects the next topics, if a budget or a limit is exceeded.
     pub(super) fn review(&mut self, now: Mono, topics: &BTreeMap<OwnerId, Box<Topic>>, bytes_max: u64) {
-        if self.paused_until > now || self.review_at.take().is_none() {
+        if self.paused_until > now || (self.review_at.take().is_none() && self.replicas.due(now).is_none()) {
             return;
         }
         self.paused_until = now + STEP_INTERVAL;
         for _ in 0..SELECTED_PER_STEP {
-            let Some(slot) = self.next_victim(topics, bytes_max) else { return };
+            let Some(slot) = self.next_victim(topics, bytes_max).or_else(|| self.replicas.due(now)) else { return };
+            self.replicas.remove(slot);
             if let Some((share, bytes)) = self.idle.take(slot) {
                 self.leaving.record(slot, share, bytes);
             }
@@ -126,6 +149,9 @@ impl Eviction {
     }
 
     fn next_victim(&mut self, topics: &BTreeMap<OwnerId, Box<Topic>>, bytes_max: u64) -> Option<OwnerId> {
+        if let Some(slot) = self.following.pop_first() {
+            return Some(slot);
+        }
         while let Some(&class) = self.short.first() {
             let is_short = |slot: &OwnerId| {
                 let excess = topics.get(slot).map_or(0, |topic| topic.tenant_account().cache_excess());

@@ -21,21 +21,31 @@ pub(crate) struct LinkRoutes {
     sending: BTreeMap<u64, OwnerId>,
     /// Region and its link number → the topic that receives.
     receiving: BTreeMap<(RegionName, u64), OwnerId>,
-    /// The topics that have had a link, so that closing any other one scans no routes.
-    linked: BTreeSet<OwnerId>,
+    /// The same routes by topic, so that closing one scans no others.
+    by_topic: BTreeSet<(OwnerId, Route)>,
 }
+
+/// A region, unless this one sends, and the link number.
+type Route = (Option<RegionName>, u64);
 
 impl LinkRoutes {
     /// Routes responses on this outgoing link to the topic.
     pub(crate) fn add_sender(&mut self, slot: OwnerId, number: u64) {
         self.sending.insert(number, slot);
-        self.linked.insert(slot);
+        self.by_topic.insert((slot, (None, number)));
     }
 
     /// Routes frames on this incoming link to the topic.
     pub(crate) fn add_receiver(&mut self, slot: OwnerId, from: RegionName, link: u64) {
-        self.receiving.insert((from, link), slot);
-        self.linked.insert(slot);
+        self.remove_receiver(&from, link);
+        self.receiving.insert((from.clone(), link), slot);
+        self.by_topic.insert((slot, (Some(from), link)));
+    }
+
+    fn remove_receiver(&mut self, from: &RegionName, link: u64) -> Option<OwnerId> {
+        let slot = self.receiving.remove(&(from.clone(), link))?;
+        self.by_topic.remove(&(slot, (Some(from.clone()), link)));
+        Some(slot)
     }
 
     /// The topic that sends on this attempt of a link.
@@ -51,13 +61,17 @@ impl LinkRoutes {
     /// Removes the routes of all links from a region that disconnected.
     pub(crate) fn forget_region(&mut self, region: &RegionName) {
         self.receiving.retain(|(from, _), _| from != region);
+        self.by_topic.retain(|(_, (from, _))| from.as_ref() != Some(region));
     }
 
     /// Removes all routes of a closed topic.
     pub(crate) fn forget(&mut self, slot: OwnerId) {
-        if self.linked.remove(&slot) {
-            self.sending.retain(|_, owner| *owner != slot);
-            self.receiving.retain(|_, owner| *owner != slot);
+        let own = (slot, (None, 0))..(OwnerId(slot.0 + 1), (None, 0));
+        for (_, (from, number)) in self.by_topic.extract_if(own, |_| true) {
+            match from {
+                Some(from) => self.receiving.remove(&(from, number)),
+                None => self.sending.remove(&number),
+            };
         }
     }
 }
@@ -70,6 +84,9 @@ impl Topics {
                 let Some(slot) = self.links.receiver(from, link) else {
                     return reject_unknown_link(from, link, env.out);
                 };
+                if let Some(topic) = self.by_slot.get_mut(&slot) {
+                    self.eviction.record_use(topic);
+                }
                 self.with(slot, env, |topic, env| topic.handle_link_entry(from, link, previous, position, data, env));
             }
             RegionFrame::AckSync { link, payload } => {
@@ -79,7 +96,7 @@ impl Topics {
                 self.with(slot, env, |topic, env| topic.handle_sync(from, link, SyncMessage::decode(&payload), env));
             }
             RegionFrame::Close { link, reason } => {
-                let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) else {
+                let Some(slot) = self.links.remove_receiver(from, link_number(link)) else {
                     return self.pass_to_sender(from, link, &RegionFrame::Close { link, reason }, env);
                 };
                 if is_link_suspended(&reason) {

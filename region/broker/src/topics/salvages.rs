@@ -168,7 +168,7 @@ impl Topics {
     fn finish_salvage(&mut self, run: Run, env: &mut TopicEnv<'_>) {
         if run.salvage.losses().iter().any(|loss| loss.recorded_ms.is_some()) {
             self.salvages.suspects.remove(&run.topic);
-            self.drop_summary(env.now.mono, &run.topic);
+            self.drop_summary(env.now.mono, &run.topic, env.core);
             if let Some(slot) = self.slot_of(&run.topic) {
                 self.with(slot, env, |topic, env| {
                     topic.abort("the topic reopens without its lost data".to_owned(), env)

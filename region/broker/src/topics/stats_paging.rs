@@ -61,7 +61,7 @@ impl Topics {
         env: &TopicEnv<'_>,
     ) -> AdminReply {
         if let Some(place) = after.and_then(place_of) {
-            return self.evicted_page(tenant, place, env.core);
+            return self.evicted_page(tenant, place, env);
         }
         let (slots, last) = match tenant {
             Some(tenant) => self.slots_of(tenant, after, env),
@@ -71,7 +71,7 @@ impl Topics {
         for slot in slots {
             let stored = self.by_slot.get(&slot).map(|topic| match &topic.expected {
                 // It is being loaded again, and knows nothing yet.
-                Some(summary) => summary.metrics(topic.path.log.name().clone()),
+                Some(summary) => summary.metrics(topic.path.log.name().clone(), env),
                 None => TopicMetrics { features: topic.feature_metrics(env.now.mono), ..topic.metrics(env) },
             });
             if let Some(mut one) = stored.or_else(|| self.non_persistent.get(&slot).map(|topic| topic.metrics(env))) {

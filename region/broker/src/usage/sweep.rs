@@ -26,14 +26,14 @@ use topic::accounting::sweep::{START_DELAY, Sweep};
 
 /// The pauses between two steps that load topics, and between two pages.
 const STEP_INTERVAL: Duration = Duration::from_millis(20);
-const PAGE_INTERVAL: Duration = Duration::from_millis(2);
+const PAGE_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Timeout for a metadata response, and for counting one topic.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 const PAGE_RECORDS: u32 = 1_024;
 
-const COUNTING_MAX: usize = 16;
+const COUNTING_MAX: usize = 64;
 /// Reading pauses while this many topics wait to be loaded.
 const WAITING_MAX: usize = 100_000;
 
@@ -171,8 +171,14 @@ fn scan_page(
         if (is_evicted && !core.offloads_early) || !core.directory.has_topic(&name) {
             continue;
         }
+        let mut summary = mark.as_ref().and_then(|(_, mark)| valid_summary(mark, record.version));
+        // A topic is evicted only once it is counted, and a change of its rules for offloading shows in the summary's digest.
+        let is_current = closed.is_some_and(|closed| !closed.contains(&name)) && owner != Owner::Unowned;
+        if let Some(summary) = summary.take_if(|_| is_current && !core.offloads_early) {
+            topics.adopt_summary(&name, summary, env);
+            continue;
+        }
         let Some(log) = ManagedRecord::read(&record.value) else { continue };
-        let summary = mark.as_ref().and_then(|(_, mark)| valid_summary(mark, record.version));
         let mark = mark.map(|(_, mark)| UsageMark::decode(&mark.value, Position::EARLIEST)).unwrap_or_default();
         let shows_backlog = core.keeps_loaded(mark.stored.0, log.cursor_ledger) && !core.is_suspended(name.tenant());
         let has_work = offload_rules::has_work(core, &log) || !mark.covers(&log);
@@ -183,7 +189,7 @@ fn scan_page(
                 pass.to_assign.extend(core.bundle_of(&name).filter(|_| needs_owner));
                 pass.has_found |= needs_owner;
             }
-            Some(summary) if closed.is_some_and(|closed| !closed.contains(&name)) => {
+            Some(summary) if is_current => {
                 topics.adopt_summary(&name, summary, env);
             }
             // The next sweep reads it again.

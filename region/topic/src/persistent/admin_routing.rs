@@ -13,7 +13,7 @@ use crate::offsets::translate;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
 use crate::stats::job::StatsJob;
 use crate::{Topic, TopicEnv};
-use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
 use api::io::AdminId;
 use subscription::MoveReply;
 
@@ -70,7 +70,10 @@ impl Topic {
             TopicOp::Acked(request) => {
                 admin_ack_check(id, &request, path, env);
             }
-            TopicOp::Drain => self.admin_drain(id, env),
+            TopicOp::Drain => {
+                let status = self.drain(env);
+                reply(env.out, id, AdminReply::Drain(Box::new(status)));
+            }
             TopicOp::TranslateOffset(from, at) => reply(env.out, id, translate(from, at, &path.log, env.core)),
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(&path.log, env))),
             TopicOp::Late(op) => self.rejoin.or_default().handle_admin(id, op, &path.log, env),
@@ -85,7 +88,7 @@ impl Topic {
         }
     }
 
-    fn admin_drain(&self, id: AdminId, env: &mut TopicEnv<'_>) {
+    pub(super) fn drain(&self, env: &TopicEnv<'_>) -> TopicDrain {
         let log = &self.path.log;
         let of_messages = || drain_status(&self.path, &self.offset_sync, env);
         let mut status = self.groups.drain_status(log, env).unwrap_or_else(of_messages);
@@ -99,6 +102,6 @@ impl Topic {
             let target = env.core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
             status.untold += u64::from(target.is_some_and(|region| self.delayed.lacks_edits(region, env.now.mono)));
         }
-        reply(env.out, id, AdminReply::Drain(Box::new(status)));
+        status
     }
 }

@@ -10,19 +10,28 @@
 
 use crate::data_path::DataPath;
 use crate::log::group_hold;
+use crate::stats::drain_status::local_subscriptions;
 use crate::stats::job::StatsJob;
-use crate::summary::{Idle, SUBSCRIPTIONS_MAX, SubscriptionSummary, Summary};
+use crate::summary::{
+    Idle, REDELIVERY_COUNTS_MAX, RedeliveryCounts, SUBSCRIPTIONS_MAX, SubscriptionSummary, Summary, may_be_evicted,
+};
 use crate::{Topic, TopicEnv, offsets};
 use api::io::AdminId;
 use api::stats::BacklogAgeScope;
+use context::BrokerContext;
+use std::collections::BTreeSet;
 use std::num::NonZeroU64;
 
 /// A topic that has work within this time stays loaded for it.
 const IDLE_MS_MIN: u64 = 15_000;
 
 impl Topic {
-    /// Whether it has no clients, and is of a kind that can be evicted. This runs after every input.
-    pub fn is_evictable(&self) -> bool {
+    /// Whether it has no clients in any region, and is of a kind that can be evicted. This runs after every input.
+    pub fn is_evictable(&self, core: &BrokerContext) -> bool {
+        self.has_no_clients() && self.regions_allow_eviction(core)
+    }
+
+    pub(super) fn has_no_clients(&self) -> bool {
         let DataPath { log, subs, publishing, .. } = &self.path;
         publishing.producers.is_empty()
             && subs.index.consumers() == 0
@@ -30,10 +39,8 @@ impl Topic {
             && log.is_ready()
             && !publishing.queue.is_closing()
             && subs.by_id.len() <= SUBSCRIPTIONS_MAX
-            && log.settings().remote_regions.is_empty()
-            && log.copy_role().is_none()
             && !self.coordinator.is_hosted()
-            && !log.name().is_system()
+            && may_be_evicted(log.name())
     }
 
     /// Reads the oldest message of each backlog, for the lags in the summary.
@@ -63,6 +70,8 @@ impl Topic {
             Idle::Until(_) | Idle::No => return None,
         };
         let DataPath { log, subs, .. } = &self.path;
+        let is_replicated = !log.settings().remote_regions.is_empty() || log.copy_role().is_some();
+        let replication = if is_replicated { Some(Box::new(self.summarize_replication(env)?)) } else { None };
         let storage = crate::stats::storage_stats(log, subs);
         let bounds = offsets::durable_bounds(log);
         Some(Summary {
@@ -76,6 +85,7 @@ impl Topic {
             offloaded_bytes: storage.offloaded_storage_size,
             backlog_bytes: storage.backlog_size,
             subscriptions: self.summarize_subscriptions(env),
+            replication,
         })
     }
 
@@ -83,7 +93,13 @@ impl Topic {
     pub fn evict(&mut self, summary: Summary, env: &mut TopicEnv<'_>) {
         env.debug(self.path.log.name(), format_args!("topic is evicted"));
         self.account.summary = Some(Box::new(summary));
+        self.path.replication.links.report_eviction(env.out);
         self.begin_close(env);
+    }
+
+    /// The summary of a topic that closes for its eviction.
+    pub fn closing_summary(&self) -> Option<&Summary> {
+        self.account.summary.as_deref()
     }
 
     /// The summary of a topic that is gone.
@@ -91,15 +107,32 @@ impl Topic {
         self.account.summary.take().map(|summary| *summary)
     }
 
-    /// Called when the topic has been loaded, before it serves a request (I2).
-    pub(super) fn check_summary(&mut self) {
+    /// Called when the topic has been loaded, before it serves a request.
+    pub(super) fn resume_from_summary(&mut self) {
         let Some(summary) = self.expected.take() else { return };
+        self.check_summary(&summary);
+        let subs = &mut self.path.subs;
+        for saved in &summary.subscriptions {
+            let sub = subs.by_name.get(&saved.name).and_then(|id| subs.by_id.get_mut(id));
+            if let Some((sub, counts)) = sub.zip(saved.redelivery_counts.as_ref()) {
+                sub.restore_redelivery_counts(&counts.0);
+            }
+        }
+    }
+
+    /// I2
+    fn check_summary(&self, summary: &Summary) {
         let DataPath { log, subs, .. } = &self.path;
         if !cfg!(debug_assertions) || log.was_truncated() || !log.ledger().store().record().losses().is_empty() {
             return;
         }
         let name = log.name();
-        assert_eq!(summary.end_offset, log.state().next_index, "eviction I2: the end of {name}");
+        let end = log.state().next_index;
+        // A new primary has just skipped the gap of its failover, or taken over the end of its predecessor. A former one has not
+        // stored a gap that no entry follows.
+        let lacks_gap = || (summary.end_offset - end).is_multiple_of(tenancy::ELECTION_GAP);
+        let has_skipped = summary.replication.is_some() && (end > summary.end_offset || lacks_gap());
+        assert!(end == summary.end_offset || has_skipped, "eviction I2: the end of {name} is {end} in {summary:?}");
         assert_eq!(summary.subscriptions.len(), subs.by_id.len(), "eviction I2: the subscriptions of {name}");
         for sub in &summary.subscriptions {
             let found = subs.by_name.get(&sub.name).and_then(|id| subs.by_id.get(id));
@@ -139,7 +172,7 @@ impl Topic {
             || log.delays().as_used().is_some_and(|delays| delays.is_loading() || !delays.held().is_empty())
             || log.was_truncated()
             || !log.tail_state().held.is_empty()
-            || subs.by_id.values().any(|sub| sub.has_redelivery_counts());
+            || subs.by_id.values().map(|sub| sub.redelivery_counts().len()).sum::<usize>() > REDELIVERY_COUNTS_MAX;
         // A new load would have the whole rate again.
         let is_throttled = env.limits.is_topic_throttled(env.now.mono, log.slot())
             || subs.by_id.values().any(|sub| sub.limiter.is_throttled(env.now.mono));
@@ -154,7 +187,12 @@ impl Topic {
 
     fn summarize_subscriptions(&self, env: &TopicEnv<'_>) -> Box<[SubscriptionSummary]> {
         let lags = self.stats_requests.known_lags(&self.path, env.now);
+        let local = local_subscriptions(&self.path);
+        let local: BTreeSet<&str> = local.iter().map(|sub| sub.name.as_str()).collect();
         let summaries = lags.map(|(sub, lag)| SubscriptionSummary {
+            is_local: local.contains(sub.name().as_str()),
+            redelivery_counts: (sub.redelivery_counts().len() > 0)
+                .then(|| Box::new(RedeliveryCounts(sub.redelivery_counts().collect()))),
             name: sub.name().clone(),
             entries: sub.backlog(self.path.log.ledger()),
             messages: lag.messages,

@@ -218,6 +218,7 @@ impl Topic {
                 if self.path.replication.links.handle_link_open(&from, link, &kind, &self.path.log, env) {
                     self.begin_receiving_progress(&from, link, env);
                     self.path.clear_declined(&from, env);
+                    self.reopen_half_open_links(|region| *region == from, env);
                 }
             }
         }
@@ -265,6 +266,7 @@ impl Topic {
             SyncReply::Properties(report) => {
                 self.path.replication.links.handle_properties(from, link, &report, &mut self.path.log, env);
             }
+            SyncReply::Presence(presence) => self.path.replication.links.handle_presence(from, link, presence),
             SyncReply::Offsets(report) => {
                 self.offset_sync.handle_report(from, link, *report, &mut self.path, env.core);
                 self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);

@@ -46,6 +46,7 @@ impl Topic {
         Self {
             memory: env.core.accounts.of(name.tenant()).charge(MemoryKind::Topics, crate::TOPIC_BYTES),
             path: DataPath::new(TopicLog::open(slot, name, create, rng, env)),
+            limit_usage: None,
             compaction: Compaction::default(),
             transactions: Default::default(),
             delayed: Default::default(),
@@ -194,7 +195,7 @@ impl Topic {
         self.account.open_account(&mut self.path.log, env);
         self.path.publishing.queue = PublishQueue::after(self.path.log.state().next_index, self.path.log.state().last);
         self.path.subs = load.subs;
-        self.check_summary();
+        self.resume_from_summary();
         self.path.replication.links.recover(&mut self.path.log, env.now);
         if load.options != self.path.log.settings().subscription_options() {
             self.path.subs.apply_subscription_options(&mut self.path.log, env);

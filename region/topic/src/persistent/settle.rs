@@ -93,6 +93,7 @@ impl Topic {
 
         // Each step can end the topic, so each checks the phase again.
         if self.is_ready() {
+            self.settle_presence(env);
             self.path.publishing.queue.withhold_unconfirmed(&mut self.path.log);
             self.clients.resume_subscribers(&mut self.path, env);
             report_missing_data(&mut self.path, env);
@@ -233,6 +234,7 @@ impl Topic {
             self.compaction.next_deadline(),
             self.offsets.next_deadline(log),
             group_hold::next_deadline(log),
+            self.path.replication.copies.retention_deadline(),
         ];
         deadlines.into_iter().fold(self.work_deadline(), earliest)
     }

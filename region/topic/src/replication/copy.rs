@@ -42,12 +42,13 @@ pub(crate) struct Copies(pub(crate) LazyBox<CopyState>);
 impl Copies {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let state = self.0.as_used()?;
-        let deadlines = [
-            state.standbys.next_deadline(),
-            state.retention.next_deadline(),
-            state.subscribers.next_deadline(),
-            state.receiving.next_deadline(),
-        ];
+        let deadlines =
+            [state.standbys.next_deadline(), state.subscribers.next_deadline(), state.receiving.next_deadline()];
         deadlines.into_iter().fold(None, base::earliest)
+    }
+
+    /// The next check for standbys to give up. It keeps no topic loaded, because a shortage of storage loads those that need it.
+    pub(crate) fn retention_deadline(&self) -> Option<Mono> {
+        self.0.as_used()?.retention.next_deadline()
     }
 }

@@ -16,6 +16,7 @@ mod backfill;
 mod declined;
 mod filter;
 mod incoming;
+pub mod presence;
 pub mod properties;
 pub(crate) mod rates;
 pub mod replicas;
@@ -31,6 +32,7 @@ use crate::log::requests::{Requester, Ticket};
 use crate::replication::copy::standby_state::StandbyState;
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
+use crate::replication::links::presence::Presence;
 use crate::replication::links::replicas::{Replica, Replicas};
 use api::io::BrokerEffect;
 use base::lazy_box::LazyBox;
@@ -87,6 +89,8 @@ pub struct OutLink {
     pub(crate) is_suspended: bool,
     /// Only for an exact copy.
     pub(crate) standby: LazyBox<StandbyState>,
+    /// The region's last report, with the attempt on which it came.
+    reported_presence: Option<(u64, Presence)>,
 }
 
 impl OutLink {
@@ -107,6 +111,7 @@ impl OutLink {
             is_catching_up: false,
             is_suspended: false,
             standby: LazyBox::default(),
+            reported_presence: None,
         }
     }
 
@@ -165,11 +170,14 @@ pub struct Links {
     pub(crate) group: u64,
     pub(crate) declined: LazyBox<DeclinedRegions>,
     pub(crate) replicas: LazyBox<Replicas>,
+    /// Of this replica, as last reported.
+    presence: Presence,
 }
 
 impl Links {
     /// Registers the link cursors that the log has. An exact copy deletes those that it had as the primary.
     pub(crate) fn recover(&mut self, log: &mut TopicLog, now: Now) {
+        self.presence = Presence::of_new_load(log, now);
         let of_link = |(id, cursor): (CursorId, &Cursor)| {
             Some((RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok()?, id))
         };

@@ -14,10 +14,12 @@
 //! | `62` | a standby's request for the compacted log | a part of it |
 //! | `70` | | the layout of offsets |
 //! | `72` | | the topic's properties |
+//! | `73` | | whether the replica is in use, idle or evicted |
 //! | `7e` | | the entry formats that the receiver stores |
 //! | `7f` | | the state of the replica |
 
 use crate::replication::copy::{late_frames, value_frames};
+use crate::replication::links::presence::Presence;
 use crate::replication::links::properties::PropertiesReport;
 use crate::replication::links::replicas::ReplicaState;
 use base::Position;
@@ -99,6 +101,7 @@ pub enum SyncReply {
     Formats,
     ReplicaState(Box<ReplicaState>),
     Properties(Box<PropertiesReport>),
+    Presence(Presence),
     Offsets(Box<OffsetReport<'static>>),
     DelayEdits(EditFrame),
     Subscriptions(SubscriptionReply),
@@ -128,6 +131,9 @@ impl SyncReply {
         }
         if let Some(report) = PropertiesReport::decode(payload) {
             return Self::Properties(Box::new(report));
+        }
+        if let Some(presence) = Presence::decode(payload) {
+            return Self::Presence(presence);
         }
         if let Some(report) = OffsetReport::decode(payload) {
             return Self::Offsets(Box::new(report));

@@ -60,7 +60,7 @@ pub(crate) fn drain_status(path: &DataPath, offset_sync: &OffsetSync, env: &Topi
 }
 
 /// The subscriptions of applications that no other region has.
-fn local_subscriptions(path: &DataPath) -> Vec<LocalSubscription> {
+pub(crate) fn local_subscriptions(path: &DataPath) -> Vec<LocalSubscription> {
     let DataPath { log, subs, .. } = path;
     let topic = log.name();
     if topic.is_system() || log.settings().remote_regions.is_empty() {

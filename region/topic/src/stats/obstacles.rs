@@ -13,7 +13,7 @@ use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
 use crate::stats::divergence::{needed_after, needed_up_to, undeleted};
 use crate::stats::lags::lags;
 use crate::transactions::first_awaited;
-use base::{Loss, LossKind, Position, RegionName};
+use base::{Loss, LossKind, Position, RegionName, TopicName};
 use parity::{Obstacle, Severity, StateKind};
 use tenancy::ServiceTopic;
 
@@ -90,12 +90,14 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
 
 /// The exact copies for which the topic no longer keeps all that they lack (`replication::copy::retention` I3).
 fn given_up_standbys(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
-    let describe = |(to, _): (&RegionName, &OutLink)| {
-        let what = format!("{} has given up region {to}, which was too far behind", path.log.name());
-        let remedy = format!("start region {to} or make room in it, and wait until it has caught up");
-        (to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy).resolving_if(true))
-    };
-    path.replication.links.out.iter().filter(|(_, link)| link.standby.is_given_up).map(describe).collect()
+    let given_up = path.replication.links.out.iter().filter(|(_, link)| link.standby.is_given_up);
+    given_up.map(|(to, _)| given_up_standby(path.log.name(), to)).collect()
+}
+
+pub(crate) fn given_up_standby(topic: &TopicName, to: &RegionName) -> (RegionName, Obstacle) {
+    let what = format!("{topic} has given up region {to}, which was too far behind");
+    let remedy = format!("start region {to} or make room in it, and wait until it has caught up");
+    (to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy).resolving_if(true))
 }
 
 /// Entries of incomplete transactions, which the other regions would show.

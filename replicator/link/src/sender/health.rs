@@ -28,6 +28,9 @@ pub enum LinkHealth {
     Unhealthy(String),
 }
 
+/// Why the entries for a region wait while it is not connected.
+pub const NO_CONNECTION: &str = "there is no connection to the region";
+
 impl LinkSender {
     pub fn times(&self) -> LinkTimes {
         self.times
@@ -60,7 +63,7 @@ impl LinkSender {
             return if is_progressing { LinkHealth::Healthy } else { LinkHealth::Pending };
         }
         LinkHealth::Unhealthy(match (self.phase, &self.last_error) {
-            (Phase::Offline, _) => "there is no connection to the region".to_owned(),
+            (Phase::Offline, _) => NO_CONNECTION.to_owned(),
             (_, Some(error)) => error.to_string(),
             _ => format!(
                 "the region has confirmed nothing for {} s: check that it is running, its log, and the network",

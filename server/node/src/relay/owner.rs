@@ -196,7 +196,9 @@ impl OwnerSessions {
             ClientEffect::Authenticated { conn } if self.by_conn.get(&conn).is_some_and(|own| is_tunnel(own.id)) => {
                 return self.send(conn, &ToOrigin::Authenticated, links, fx);
             }
-            ClientEffect::Authenticated { .. } | ClientEffect::StartHost { .. } => return,
+            ClientEffect::Authenticated { .. } | ClientEffect::StartHost { .. } | ClientEffect::ForgetHost { .. } => {
+                return;
+            }
         };
         let Some(Session { origin, bodies, .. }) = self.by_conn.get_mut(&conn) else { return };
         let locate = |consumer_id, position| locate(*origin, ConsumerKey { conn, consumer_id }, position);

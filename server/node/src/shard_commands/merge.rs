@@ -65,7 +65,7 @@ pub(super) fn replies(mut first: AdminReply, next: AdminReply) -> AdminReply {
 
 fn add_stats(sum: &mut BrokerStats, more: &BrokerStats) {
     add!(sum, more; connections, topics, cache_bytes, pending_publish_bytes, publishes_total, publish_latency_us_total);
-    add!(sum, more; evicted_topics, evictions_total, reloads_total);
+    add!(sum, more; evicted_topics, evictions_total, reloads_total, evicted_services);
     add!(sum, more; truncated_topics, damaged_topics, recorded_losses);
     add!(sum.offloader, more.offloader; stalled_topics);
     add!(sum.cache, more.cache; hits_rate, hits_throughput, misses_rate, misses_throughput, evictions);

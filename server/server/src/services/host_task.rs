@@ -4,10 +4,11 @@ use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
 use crate::metrics::ServerMetrics;
 use crate::node_handle::{NodeGone, NodeHandle, ShardInput};
+use api::hosted::ServiceId;
 use base::{Mono, Now, earliest};
 use net::transport::Socket;
 use node::tasks::service::{FromClient, HostOptions, HostReport, HostTask};
-use service::MetricKind;
+use service::{Metric, MetricKind};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
@@ -36,15 +37,28 @@ pub(super) struct HostDriver {
     pub is_stopping: watch::Receiver<bool>,
 }
 
+pub(super) fn metric_prefix(service: &ServiceId) -> String {
+    format!("meridian_{}_", service.kind.name())
+}
+
 impl HostDriver {
     pub(super) async fn run(mut self) {
         let service = self.name();
-        tracing::info!("started {service}");
+        if self.task.was_evicted() {
+            tracing::debug!("loaded {service} again");
+        } else {
+            tracing::info!("started {service}");
+        }
         // The node is gone only when the process exits.
         let Ok(reason) = self.serve().await else { return };
-        tracing::info!("stopped {service}: {reason}");
-        let prefix = format!("meridian_{}_", self.task.service().kind.name());
+        let prefix = metric_prefix(self.task.service());
         self.with_labels(|labels| self.context.metrics.remove(&prefix, labels));
+        if self.task.is_evicted() {
+            tracing::debug!("evicted {service}");
+            self.export_metrics(|metric| metric.kind == MetricKind::Gauge && metric.value > 0);
+        } else {
+            tracing::info!("stopped {service}: {reason}");
+        }
         let _ = self.node.call(self.task.close()).await;
     }
 
@@ -53,7 +67,8 @@ impl HostDriver {
         let clock = self.context.clock;
         let inbox = Arc::clone(self.task.inbox());
         let mut timer = DeadlineTimer::new(clock);
-        let mut metrics_due = Mono(0);
+        // The gauges of an evicted service are still true while it loads.
+        let mut metrics_due = if self.task.was_evicted() { clock.now().mono + METRICS_INTERVAL } else { Mono(0) };
         loop {
             let deadline = earliest(self.task.next_deadline(), Some(metrics_due));
             let mut item = None;
@@ -78,7 +93,7 @@ impl HostDriver {
             }
             if metrics_due <= now.mono {
                 metrics_due = now.mono + METRICS_INTERVAL;
-                self.export_metrics();
+                self.export_metrics(|_| true);
             }
         }
     }
@@ -122,10 +137,10 @@ impl HostDriver {
         act(if self.task.shard().is_alone() { &labels[..1] } else { &labels[..] });
     }
 
-    fn export_metrics(&self) {
+    fn export_metrics(&self, is_wanted: fn(&Metric) -> bool) {
         let metrics = &self.context.metrics;
         self.with_labels(|labels| {
-            for metric in self.task.metrics() {
+            for metric in self.task.metrics().into_iter().filter(is_wanted) {
                 match metric.kind {
                     MetricKind::Counter => metrics.counter(metric.name, metric.help, labels, metric.value as f64),
                     MetricKind::Gauge => metrics.gauge(metric.name, metric.help, labels, metric.value as f64),

@@ -1,6 +1,6 @@
 //! The host tasks of this node, and the threads that they share with their clients.
 
-use super::host_task::{ClientMessage, HostContext, HostDriver};
+use super::host_task::{ClientMessage, HostContext, HostDriver, metric_prefix};
 use crate::audit::AuditLog;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
@@ -8,7 +8,7 @@ use crate::cpu::Pool;
 use crate::metrics::ServerMetrics;
 use crate::shard_set::ShardSet;
 use crate::task;
-use api::hosted::HostSpec;
+use api::hosted::{HostSpec, ServiceId};
 use api::io::ConnId;
 use auth::InternalKey;
 use base::NodeId;
@@ -93,6 +93,12 @@ impl Hosts {
             cpu.run_task(Pool::Services, host.context.clock, &inbox, Box::pin(host.run())).await;
             hosts.running().remove(&(shard, conn));
         });
+    }
+
+    /// Removes the gauges of an evicted service, which has no shards.
+    pub(crate) fn forget(&self, service: &ServiceId) {
+        let namespace = service.namespace.to_string();
+        self.context.metrics.remove(&metric_prefix(service), &[("namespace", &namespace)]);
     }
 
     pub(super) fn shard_ids(&self) -> Vec<NodeId> {

@@ -6,7 +6,7 @@ use crate::queues::{
 };
 use base::Mono;
 use service::testing::TestHost;
-use service::{AdminRequest, AdminResponse, ClientInfo, Env, Event, Metric, Permissions, Service};
+use service::{AdminRequest, AdminResponse, ClientInfo, Env, Event, IdleState, Metric, Permissions, Service};
 use std::cell::RefCell;
 use std::time::Duration;
 
@@ -148,6 +148,21 @@ impl Fixture {
     pub(super) fn crash(&mut self) {
         self.host.crash();
         self.connect(admin());
+    }
+
+    /// Closes the connection, and lets pending writes finish. `None` if the virtual host must keep running.
+    pub(super) fn idle_state(&mut self) -> Option<IdleState> {
+        self.reconnect();
+        self.elapse(10_000);
+        self.with(|vhost, _, env| vhost.idle_state(env))
+    }
+
+    /// Stops the idle virtual host, and starts it again after this time.
+    pub(super) fn evict(&mut self, ms: u64) {
+        self.host.env.metadata.memo = self.idle_state().expect("an idle virtual host").memo;
+        self.host.env.now.mono = self.host.env.now.mono + Duration::from_millis(ms);
+        self.host.env.now.wall_ms += ms;
+        self.crash();
     }
 
     pub(super) fn elapse(&mut self, ms: u64) {

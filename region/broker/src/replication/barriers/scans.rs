@@ -1,11 +1,11 @@
 //! A shard's part of a barrier: it waits until its links have sent what its topics had stored when the request arrived.
 //!
-//! The first request for a scope lists all of its topics. Later ones look only at those that were behind, or have had an input since,
+//! The first request for a scope lists its topics, apart from the evicted ones that the region has confirmed. Later ones look only at those that were behind, or have had an input since,
 //! so idle topics cost nothing.
 //!
 //! **Invariants**
 //! - I1  every topic of this shard whose entries the region may lack is among the scope's candidates when a scan begins.
-//! - I2  a topic that is not loaded may have a backlog, so the scan waits for it.
+//! - I2  a topic that is not loaded may have a backlog, so the scan waits for it, unless the region has confirmed its seal.
 //!
 //! **Out of scope**  Links that wait for an operator: they count as passed, except for a catch-up, and `geo check` reports them.
 
@@ -109,13 +109,24 @@ impl Scans {
         running.filter_map(|scan| self.advance(scan, router)).collect()
     }
 
-    /// Adds the topics that have had an input (I1). They are recorded only while there are candidates.
+    /// Adds the topics that have had an input, or whose seals no longer count (I1). Inputs are recorded only while there are candidates.
     fn add_changed(&mut self, router: &mut TopicRouter<'_>) {
         let next = (!self.candidates.is_empty()).then(BTreeMap::new);
         for topic in std::mem::replace(&mut router.topics.changed, next).into_iter().flat_map(BTreeMap::into_values) {
             let scopes = self.candidates.get_mut(topic.tenant()).into_iter().flatten();
             for (_, candidates) in scopes.filter(|(scope, _)| scope.covers(&topic, router.core)) {
                 candidates.topics.insert(topic.clone());
+            }
+        }
+
+        for (region, comparison) in &mut router.topics.comparisons.regions {
+            for namespace in std::mem::take(&mut comparison.reopened) {
+                for (scope, candidates) in self.candidates.get_mut(namespace.tenant()).into_iter().flatten() {
+                    let is_covered = scope.region == *region && scope.covers_namespace(&namespace, router.core);
+                    if is_covered && !candidates.unlisted.contains(&namespace) {
+                        candidates.unlisted.insert(0, namespace.clone());
+                    }
+                }
             }
         }
     }
@@ -135,9 +146,19 @@ impl Scans {
 
 impl Candidates {
     /// Lists the next topics of the directory. True once all are listed.
-    fn list_page(&mut self, scope: &Scope, router: &TopicRouter<'_>) -> bool {
+    fn list_page(&mut self, scope: &Scope, router: &mut TopicRouter<'_>) -> bool {
         let mut budget = TOPICS_PER_STEP;
         while let Some(namespace) = self.unlisted.last().filter(|_| budget > 0) {
+            let policies = router.core.directory.namespace(namespace);
+            let is_replicated = policies.is_some_and(|policies| policies.replication_clusters.contains(&scope.region));
+            if is_replicated && router.topics.evicted.namespace(namespace).is_some() {
+                let Some(active) = router.topics.active_topics(namespace, &scope.region, router.core) else { break };
+                self.topics.extend(active.filter(|topic| scope.covers(topic, router.core)).cloned());
+                self.after = None;
+                self.unlisted.pop();
+                budget -= 1;
+                continue;
+            }
             let page = router.core.directory.topics_of(namespace, Domain::Persistent, self.after.as_deref(), budget);
             self.after = page.get(budget - 1).map(|last| last.local().to_owned());
             if self.after.is_none() {
@@ -172,15 +193,21 @@ impl Scan {
             }
         }
         let Some((topic, end)) = self.behind.last() else { return self.from.is_none() };
-        // One at a time, beside the background loader.
-        if self.loading.as_ref().is_none_or(|(last, at)| last != topic || *at <= router.now.mono) {
+        // One at a time, beside the background loader. The comparison of seals loads the evicted ones.
+        let is_due = self.loading.as_ref().is_none_or(|(last, at)| last != topic || *at <= router.now.mono);
+        let is_evicted = router.topics.evicted.get(topic).is_some();
+        if is_due && !is_evicted {
             self.loading = router
                 .load_or_assign(topic)
                 .map(|_| (topic.clone(), router.now.mono + LOAD_INTERVAL))
                 .or_else(|| self.loading.take());
         }
         if self.stalled_at.take_if(|at| *at <= router.now.mono).is_some() && !scope.is_catch_up {
-            let cause = if end.is_some() { "lags, or has an open transaction" } else { "cannot be loaded" };
+            let cause = match end {
+                _ if is_evicted => "is not compared with that region yet",
+                Some(_) => "lags, or has an open transaction",
+                None => "cannot be loaded",
+            };
             router.out.alarm(format!(
                 "acknowledgements and offsets of tenant {} have waited {} s to be replicated to region {region}: {topic} {cause}",
                 topic.tenant(),
@@ -219,6 +246,9 @@ fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope
         };
     }
     let core = &router.core;
+    if router.topics.is_confirmed_by(name, region, core) {
+        return true;
+    }
     let is_replicated = || core.directory.effective(name).is_some_and(|own| own.replication_clusters.contains(region));
     matches!(core.owner_of(name), Owner::Remote(_)) || !core.directory.has_topic(name) || !is_replicated() // I2
 }

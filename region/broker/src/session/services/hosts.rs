@@ -7,6 +7,9 @@
 //! - I2  only a client or a declaration starts a service that has no state topic. Once one shard has one, all shards start,
 //!   except for [`DELETION_TIME`] after a deletion.
 
+mod eviction;
+
+use super::evicted::{EvictedServices, IDLE_TIME_MIN, is_survey};
 use super::placement::{NotHosted, assign_owner, check_namespace, check_owner, check_shards};
 use crate::session::authentication::identity::ConnIdentity;
 use crate::session::env::SessionEnv;
@@ -23,6 +26,7 @@ use context::BrokerContext;
 use context::limits::shared_dispatch_rate;
 use context::outbox::Protocol;
 use context::primary::Routing;
+use eviction::{Stage, Usage as HostUsage};
 use service::{AdminRequest, Kind, Metadata, Refusal, Shard, StopReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -65,6 +69,7 @@ struct Host {
     awaits_confirmation: bool,
     clients: BTreeSet<ConnId>,
     admin_requests: BTreeSet<AdminId>,
+    usage: HostUsage,
 }
 
 impl Host {
@@ -122,6 +127,9 @@ pub(crate) struct Hosts {
     by_service: BTreeMap<HostId, ConnId>,
     /// The region's state topics.
     state_topics: BTreeMap<HostId, TopicName>,
+    /// The services that have a state topic, apart from those that may stay evicted.
+    wanted: BTreeSet<ServiceId>,
+    evicted: EvictedServices,
     /// When a host that has ended may start again, and its last backoff.
     restarts: BTreeMap<HostId, (Mono, Duration)>,
     /// When a state topic of a service was deleted, unless one was created since.
@@ -165,7 +173,13 @@ impl Hosts {
         let conn = ConnId(FIRST_CONN + self.started);
         open_session(conn, &service, env);
         let regions = regions_of(&service.namespace, env.router.core);
-        let metadata = metadata_of(service.kind, &topic, env.router.core);
+        let resumption = self.evicted.take(&service, env);
+        let idle_time = resumption.as_ref().map_or(IDLE_TIME_MIN, |resumption| resumption.idle_time);
+        let memo = resumption.map(|resumption| resumption.memo);
+        let metadata = Metadata { memo, ..metadata_of(service.kind, &topic, env.router.core) };
+        if self.state_topics.contains_key(&id) {
+            self.wanted.insert(service.clone());
+        }
         let account = env.router.core.accounts.of(topic.tenant());
         let spec = Box::new(HostSpec {
             service: service.clone(),
@@ -192,6 +206,7 @@ impl Hosts {
             awaits_confirmation: false,
             clients,
             admin_requests,
+            usage: HostUsage::new(since, idle_time),
         };
         host.update_rates(conn, env);
         self.by_conn.insert(conn, host);
@@ -201,17 +216,20 @@ impl Hosts {
 
     /// Does nothing for the session of a client.
     pub(super) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
-        let Some(host) = self.by_conn.remove(&conn) else { return };
+        let Some(mut host) = self.by_conn.remove(&conn) else { return };
         let reason = format!("{} has stopped; try again", host.service);
-        host.clients.into_iter().for_each(|client| env.end_connection(client, &reason));
-        for id in host.admin_requests {
-            reply::fail(env.router.out, id, FailureKind::Unavailable, reason.clone());
+        host.clients.iter().for_each(|client| env.end_connection(*client, &reason));
+        for id in &host.admin_requests {
+            reply::fail(env.router.out, *id, FailureKind::Unavailable, reason.clone());
+        }
+        let id = (host.service.clone(), host.metadata.shard.index);
+        self.by_service.remove(&id);
+        if self.finish_eviction(conn, &mut host, env) {
+            return;
         }
         let failed_early = !host.is_stopping && env.now.mono.since(host.since) < BACKOFF_MAX;
         let backoff = if failed_early { host.backoff } else { BACKOFF_MIN };
         let has_shards = env.router.core.service_shards(host.service.kind, &host.service.namespace) > 1;
-        let id = (host.service, host.metadata.shard.index);
-        self.by_service.remove(&id);
         self.restarts.insert(id, (env.now.mono + backoff, backoff));
         if has_shards {
             self.check_soon(env.now.mono);
@@ -227,18 +245,25 @@ impl Hosts {
         self.by_conn.get(&host).map(|host| host.service.namespace.clone())
     }
 
-    pub(super) fn add_client(&mut self, host: ConnId, client: ConnId) {
-        self.by_conn.entry(host).and_modify(|host| _ = host.clients.insert(client));
+    pub(super) fn add_client(&mut self, now: Mono, host: ConnId, client: ConnId) {
+        if let Some(host) = self.by_conn.get_mut(&host) {
+            host.clients.insert(client);
+            host.usage.record_use(now);
+        }
     }
 
-    pub(super) fn remove_client(&mut self, host: ConnId, client: ConnId) {
-        self.by_conn.entry(host).and_modify(|host| _ = host.clients.remove(&client));
+    pub(super) fn remove_client(&mut self, now: Mono, host: ConnId, client: ConnId) {
+        if let Some(host) = self.by_conn.get_mut(&host) {
+            host.clients.remove(&client);
+            host.usage.record_use(now);
+        }
     }
 
     pub(crate) fn handle_request(&mut self, conn: ConnId, request: HostRequest, env: &mut SessionEnv<'_>) {
         let Some(host) = self.by_conn.get_mut(&conn) else { return };
         match request {
             HostRequest::Started => host.slot = env.router.topics.slot_of(&host.topic),
+            HostRequest::Idle(state) => host.handle_idle(conn, state, env),
             // `Clients` passes it to the authentication.
             HostRequest::RenewCredentials(..) => (),
             HostRequest::ConfirmOwnership if check_owner(&host.service, &host.topic, env).is_ok() => {
@@ -287,10 +312,22 @@ impl Hosts {
         let Some((service, _)) = host_of(topic).filter(|service| request.body.is_some() || exists(service)) else {
             return reply::fail(env.router.out, id, FailureKind::NotFound, format!("Topic {topic} not found")); // I2
         };
+        if let Some(response) = self.evicted.respond(&service, &request, env) {
+            return reply::reply(env.router.out, id, AdminReply::Service(Ok(response)));
+        }
+        let running = self.by_service.get(&(service.clone(), 0)).and_then(|conn| self.by_conn.get_mut(conn));
+        if let Some(Stage::Leaving { waiting, .. }) = running.map(|host| &mut host.usage.stage) {
+            return waiting.push((id, request));
+        }
         let request = with_permissions(request, &service, env.router.core);
         match self.find_or_start(&service, topic, env) {
             Ok(conn) => {
-                self.by_conn.entry(conn).and_modify(|host| _ = host.admin_requests.insert(id));
+                if let Some(host) = self.by_conn.get_mut(&conn) {
+                    host.admin_requests.insert(id);
+                    if !is_survey(&request) {
+                        host.usage.record_admin_request(env.now.mono);
+                    }
+                }
                 emit(conn, HostEvent::Admin(id.0, request), env);
             }
             Err(error) => {
@@ -303,6 +340,13 @@ impl Hosts {
     /// `is_gone`: the record was deleted.
     pub(crate) fn handle_change(&mut self, now: Mono, change: &DirectoryChange, is_gone: bool) {
         match change {
+            DirectoryChange::Topic(topic) if is_gone => self.record_activity(now, topic.namespace()),
+            DirectoryChange::Namespace(namespace) | DirectoryChange::Primary(namespace) => {
+                self.record_activity(now, namespace)
+            }
+            _ => (),
+        }
+        match change {
             DirectoryChange::Topic(topic) => match host_of(topic) {
                 Some(id) if is_gone => {
                     self.state_topics.remove(&id);
@@ -310,7 +354,10 @@ impl Hosts {
                 }
                 Some(id) => {
                     self.deletions.remove(&id.0);
-                    self.state_topics.insert(id, topic.clone());
+                    let service = id.0.clone();
+                    if self.state_topics.insert(id, topic.clone()).is_none() {
+                        self.wanted.insert(service);
+                    }
                 }
                 None => return,
             },
@@ -367,7 +414,7 @@ impl Hosts {
     }
 
     fn is_empty(&self) -> bool {
-        self.by_conn.is_empty() && self.state_topics.is_empty() && self.restarts.is_empty()
+        self.by_conn.is_empty() && self.state_topics.is_empty() && self.restarts.is_empty() && self.evicted.len() == 0
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
@@ -393,7 +440,8 @@ impl Hosts {
                 emit(*conn, HostEvent::Stop(StopReason { text: error.reason(service), is_switchover }), env);
                 continue;
             }
-            let metadata = metadata_of(service.kind, topic, env.router.core);
+            let memo = host.metadata.memo.clone();
+            let metadata = Metadata { memo, ..metadata_of(service.kind, topic, env.router.core) };
             if metadata != host.metadata {
                 host.metadata = metadata.clone();
                 emit(*conn, HostEvent::Metadata(metadata), env);
@@ -408,6 +456,8 @@ impl Hosts {
         }
         self.restarts.retain(|_, (at, _)| now < *at + IDLE_RESTART_DELAY);
         self.deletions.retain(|_, at| now < *at + DELETION_TIME);
+        self.wanted.extend(self.evicted.check(env));
+        self.ask_unused(env);
         self.start_idle(env);
     }
 
@@ -415,9 +465,15 @@ impl Hosts {
     fn start_idle(&mut self, env: &mut SessionEnv<'_>) {
         let is_leader = env.router.core.leader == Some(env.router.core.options.node);
         let mut wanted = Vec::new();
-        let mut services: Vec<_> = self.state_topics.keys().map(|(service, _)| service).collect();
-        services.dedup();
-        for service in services {
+        let mut deleted = Vec::new();
+        for service in &self.wanted {
+            if wanted.len() == STARTS_PER_CHECK {
+                break;
+            }
+            if self.state_topics.range((service.clone(), 0)..=(service.clone(), u8::MAX)).next().is_none() {
+                deleted.push(service.clone());
+                continue;
+            }
             let count = env.router.core.service_shards(service.kind, &service.namespace);
             for id in (0..count).map(|index| (service.clone(), index)) {
                 if wanted.len() == STARTS_PER_CHECK || self.by_service.contains_key(&id) {
@@ -439,6 +495,9 @@ impl Hosts {
                     wanted.push((id, topic));
                 }
             }
+        }
+        for service in deleted {
+            self.wanted.remove(&service);
         }
         for (id, topic) in wanted {
             self.start(id, topic, env);
@@ -520,7 +579,7 @@ fn nodes_billing_reads(core: &BrokerContext) -> BTreeSet<NodeId> {
     older.map(|(node, ..)| node).collect()
 }
 
-fn regions_of(namespace: &NamespaceName, core: &BrokerContext) -> NamespaceRegions {
+pub(super) fn regions_of(namespace: &NamespaceName, core: &BrokerContext) -> NamespaceRegions {
     let regions = core.directory.namespace(namespace).into_iter().flat_map(|policies| &policies.replication_clusters);
     let record = core.primary_record(namespace);
     NamespaceRegions {

@@ -1,5 +1,7 @@
 //! Tests of the clients and hosts of MQTT and AMQP services.
 
+mod eviction;
+
 use crate::fixture::authn::{claims, token_of};
 use crate::fixture::clients::earliest;
 use crate::fixture::{TOPIC, TestBroker, options};

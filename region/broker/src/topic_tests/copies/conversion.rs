@@ -115,7 +115,10 @@ fn an_id_of_the_standbys_replica_skips_nothing_in_either_region() {
 fn a_standby_is_reported_as_rejoining_until_it_has_copied_the_log() {
     let rejoining = |regions: &mut Regions| {
         regions.brokers[EAST].replies();
-        let replies = regions.brokers[EAST].topic_op(TopicOp::Drain);
+        let mut replies = regions.brokers[EAST].topic_op(TopicOp::Drain);
+        // After a restart, the request waits until the summaries are read.
+        run(regions, 3);
+        replies.extend(regions.brokers[EAST].replies());
         let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };
         drain.rejoining.clone()
     };

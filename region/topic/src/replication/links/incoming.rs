@@ -109,6 +109,7 @@ impl Links {
         send_all(env.out, from, fx);
         self.report_replica_state(|region| region == from, env.out, log);
         self.report_properties(|region| region == from, log, env);
+        self.report_presence(from, env.out);
         true
     }
 }

@@ -122,6 +122,16 @@ impl<S> HostTask<S> {
         &self.inbox
     }
 
+    /// Whether it continues a run that was evicted.
+    pub fn was_evicted(&self) -> bool {
+        self.host.was_evicted()
+    }
+
+    /// Whether it stops because it is idle.
+    pub fn is_evicted(&self) -> bool {
+        self.host.is_evicted()
+    }
+
     pub fn metrics(&self) -> Vec<Metric> {
         self.host.metrics()
     }

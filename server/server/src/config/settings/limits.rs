@@ -28,6 +28,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "limits" "resource_groups" "" { Integer, |s, v| set(s, ObjectLimit::ResourceGroups, v), |s| show(s, ObjectLimit::ResourceGroups) }
     /// Series of each metric of MQTT, AMQP and the listeners on a node; further ones are left out. Most have one per namespace.
     "limits" "series_per_metric" "" { Integer, |s, v| set(s, ObjectLimit::MetricSeries, v), |s| show(s, ObjectLimit::MetricSeries) }
+    /// Tenants whose usage has series in a node's metrics, 17 each. Further ones are left out, in the order of their names.
+    "limits" "tenants_in_metrics" "" { Integer, |s, v| set(s, ObjectLimit::MeteredTenants, v), |s| show(s, ObjectLimit::MeteredTenants) }
+    /// Subscriptions and readers of one topic, with one for each region that it is replicated to.
+    "limits" "topic_subscriptions" "" { Integer, |s, v| set(s, ObjectLimit::TopicSubscriptions, v), |s| show(s, ObjectLimit::TopicSubscriptions) }
 };
 
 /// Far above what a node can hold, and small enough for any arithmetic.
