@@ -3,7 +3,6 @@ application leaves a new topic, Kafka group, transactional id, queue or MQTT ses
 and fails if the quiet tenant sees an error or the process exceeds its memory limit."""
 
 import argparse
-import re
 import struct
 import tempfile
 import time
@@ -13,7 +12,7 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 from kafka.kafka_wire import batch, string
-from measured_server import report
+from measured_server import report, status_mib
 from region import until
 from services.fixtures import Server
 from services.state_fillers import (
@@ -119,8 +118,7 @@ def measure(server: Server, quotas: dict[str, int], runs: int) -> dict[str, floa
     figures: dict[str, float] = {"rounds of the quiet tenant": len(seconds), "its slowest round, s": max(seconds)}
     for application, job in zip(APPLICATIONS, jobs, strict=True):
         figures[f"refused runs: {application.__name__}"] = job.result()
-    status = Path(f"/proc/{server.process.pid}/status").read_text()
-    figures["peak resident size, MiB"] = int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) / 1024
+    figures["peak resident size, MiB"] = status_mib(server.process.pid, "VmHWM")
     return figures
 
 
