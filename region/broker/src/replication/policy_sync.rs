@@ -305,7 +305,10 @@ impl PolicySync {
                 let namespace = topic.namespace();
                 // A primary that has lost its data follows the generations of its successor.
                 let awaits_successor = core.emptied.contains(namespace) && core.is_primary_of(namespace);
-                !core.directory.is_protected(namespace) || awaits_successor || is_of_later_primary(topic, value, core)
+                // A new standby can have the primary record before the namespace.
+                let is_known =
+                    core.directory.is_protected(namespace) && core.directory.namespace_record(namespace).is_some();
+                !is_known || awaits_successor || is_of_later_primary(topic, value, core)
             }
             _ => false,
         };
