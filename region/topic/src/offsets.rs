@@ -122,7 +122,11 @@ impl OffsetQueries {
         }
         let mut query = Query::new(call, LogBounds::default());
         let last = last_durable(log);
-        let unstable = log.txns().as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
+        // A log that has just opened withholds everything until its standbys respond, but an empty one has nothing to withhold.
+        let is_empty = log.chain().entries() == 0;
+        let txns = log.txns().as_used();
+        let unstable = txns.and_then(|txns| if is_empty { txns.first_uncommitted() } else { txns.first_unstable() });
+        let unstable = unstable.filter(|first| *first <= last);
         let is_durable =
             matches!(call.query, OffsetQuery::DurableBounds | OffsetQuery::DurableTime(_) | OffsetQuery::EpochEnd(_));
         let unstable = unstable.filter(|_| !is_durable);

@@ -1,6 +1,7 @@
 //! Tests of automatic failover among whole brokers: regions, and a witness as the last one.
 
 mod delays;
+mod empty_logs;
 mod offset_gaps;
 mod rebuilds;
 mod resignations;
