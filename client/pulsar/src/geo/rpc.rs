@@ -3,15 +3,17 @@
 use super::scope::namespace_path;
 use super::topology::Topology;
 use super::verify;
-use crate::http::HttpResponse;
+use crate::http::{HttpClient, HttpResponse};
 use base::NamespaceName;
 use parity::{MoveQuery, MoveRequest, MoveResponse};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// After this timeout, the request is retried or the region counts as unreachable.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sends one request.
 pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: &MoveQuery) -> MoveResponse {
@@ -26,11 +28,31 @@ pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: 
     let options = if query.request == MoveRequest::GetInventory { "?topics=false" } else { "" };
     let path = format!("/admin/v2/meridian/geo/{what}/{}{options}", namespace_path(namespace));
     let method = if body.is_some() { "POST" } else { "GET" };
-    match tokio::time::timeout(REQUEST_TIMEOUT, http.send(method, &path, body.as_ref())).await {
-        Ok(Ok(response)) => parse_response(&query.request, &response),
-        Ok(Err(failure)) => MoveResponse::Unreachable(failure.reason().to_owned()),
-        Err(_) => MoveResponse::Unreachable(format!("no response within {} s", REQUEST_TIMEOUT.as_secs())),
+    let is_scan = matches!(query.request, MoveRequest::GetDrain | MoveRequest::GetReceived | MoveRequest::GetReadiness);
+    tokio::select! {
+        biased;
+        result = http.send(method, &path, body.as_ref()) => match result {
+            Ok(response) => parse_response(&query.request, &response),
+            Err(failure) => MoveResponse::Unreachable(failure.reason().to_owned()),
+        },
+        () = await_silence(http, namespace, is_scan) => {
+            MoveResponse::Unreachable(format!("no response within {} s", REQUEST_TIMEOUT.as_secs()))
+        }
     }
+}
+
+/// Returns after [`REQUEST_TIMEOUT`]. A scan of all topics can take longer, so for one, each response to a probe restarts that time.
+async fn await_silence(http: &HttpClient, namespace: &NamespaceName, is_scan: bool) {
+    let mut deadline = Instant::now() + REQUEST_TIMEOUT;
+    if is_scan {
+        let path = format!("/admin/v2/meridian/geo/homes/{}", namespace_path(namespace));
+        loop {
+            tokio::time::sleep(PROBE_INTERVAL).await;
+            let Ok(Ok(_)) = tokio::time::timeout_at(deadline, http.send("GET", &path, None)).await else { break };
+            deadline = Instant::now() + REQUEST_TIMEOUT;
+        }
+    }
+    tokio::time::sleep_until(deadline).await;
 }
 
 /// The path and the POST body.
@@ -104,6 +126,29 @@ async fn verify_namespace(topology: &Topology, namespace: &NamespaceName) -> Mov
 mod tests {
     use super::*;
     use base::RegionName;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    #[tokio::test]
+    async fn a_scan_may_take_as_long_as_its_region_responds_to_probes() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let http = HttpClient::anonymous(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
+        let namespace = NamespaceName::parse("a/b").unwrap();
+        let mut silence = std::pin::pin!(await_silence(&http, &namespace, true));
+        let respond_beyond_the_timeout = async {
+            for _ in 0..=REQUEST_TIMEOUT.as_secs() / PROBE_INTERVAL.as_secs() {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+                stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await.unwrap();
+            }
+        };
+        tokio::select! {
+            () = &mut silence => panic!("the region has responded to every probe"),
+            () = respond_beyond_the_timeout => (),
+        }
+        // Further probes get no response.
+        silence.await;
+    }
 
     #[test]
     fn updates_carry_the_version_that_was_seen() {
