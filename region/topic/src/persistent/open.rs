@@ -195,6 +195,7 @@ impl Topic {
         self.account.open_account(&mut self.path.log, env);
         self.path.publishing.queue = PublishQueue::after(self.path.log.state().next_index, self.path.log.state().last);
         self.path.subs = load.subs;
+        let sealed = self.sealed_regions(env.core);
         self.resume_from_summary();
         self.path.replication.links.recover(&mut self.path.log, env.now);
         if load.options != self.path.log.settings().subscription_options() {
@@ -210,6 +211,9 @@ impl Topic {
         self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
+        for region in sealed {
+            self.path.replication.links.create_link_at_end(region, &mut self.path.log, env.now);
+        }
         self.path.reconcile_links(env);
         self.open_copy(env);
         self.checkpointing.shorten_replay(&mut self.path, env);

@@ -53,6 +53,14 @@ impl Topic {
         self.path.replication.links.evicted_regions().next().is_some()
     }
 
+    /// While the topic loads: the regions that had all of it when it was evicted.
+    pub(super) fn sealed_regions(&self, core: &BrokerContext) -> Vec<RegionName> {
+        let Some(summary) = &self.expected else { return Vec::new() };
+        let log = &self.path.log;
+        let regions = log.settings().remote_regions.iter();
+        regions.filter(|region| summary.seal_with(log.name(), region, core).is_some()).cloned().collect()
+    }
+
     pub(super) fn regions_allow_eviction(&self, core: &BrokerContext) -> bool {
         let DataPath { log, replication, .. } = &self.path;
         log.settings().remote_regions.is_empty() || (!self.is_unused() && replication.links.allow_eviction(log, core))

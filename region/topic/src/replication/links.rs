@@ -304,6 +304,22 @@ impl Links {
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
     }
 
+    /// Gives a new primary a link to a standby that had the whole log when both evicted it (ADR 0074).
+    ///
+    /// The cursor decides only the lag: a link to an exact copy always resumes at the end that the copy reports.
+    pub(crate) fn create_link_at_end(&mut self, region: RegionName, log: &mut TopicLog, now: Now) {
+        if !log.is_copy_primary() || self.out.contains_key(&region) {
+            return;
+        }
+        let end = log.chain().last_confirmed();
+        let resume = LinkResume::starting_after(end, log.state().next_index);
+        let of_sender = resume.properties().into_iter().map(|(name, value)| (name.to_owned(), value.to_string()));
+        let properties = of_sender.chain(copy_property(log)).collect();
+        let name = format!("{CURSOR_PREFIX}{region}");
+        let (cursor, ctx) = log.create_cursor(Requester::Link, now, &name, end, properties);
+        self.out.insert(region, OutLink::new(cursor, Some(ctx)));
+    }
+
     /// Makes a link whose sender is closed begin like a new one, with the compacted values.
     pub(crate) fn begin_again(&mut self, region: &RegionName, log: &mut TopicLog, env: &TopicEnv<'_>) {
         let Some(link) = self.out.get_mut(region) else { return };

@@ -231,6 +231,29 @@ fn a_topic_is_evicted_with_its_lag_while_the_standby_is_away_and_is_sent_when_it
 }
 
 #[test]
+fn a_new_primary_counts_only_new_messages_as_the_lag_of_a_standby_that_is_away() {
+    let mut regions = evicted_copies();
+    start_switchover(&mut regions);
+    run(&mut regions, 1);
+    change_primary(&mut regions, EAST, PrimaryTransition::Set { home: region(WEST) });
+    run(&mut regions, 6);
+    assert_eq!(are_evicted(&regions), [true, true]);
+
+    regions.cut();
+    regions.drops = |_| true;
+    connect_producer(&mut regions, WEST);
+    regions.publish(WEST, &["c"]);
+    run(&mut regions, 1);
+    assert_eq!(survey(&mut regions, WEST).unwrap()[0].lag.messages, 1);
+
+    regions.drops = |_| false;
+    regions.connect();
+    run(&mut regions, 6);
+    assert!(survey(&mut regions, WEST).unwrap()[0].lag.is_zero());
+    assert_eq!(read(&mut regions, EAST, 5), ["a", "b", "c"]);
+}
+
+#[test]
 fn a_former_primary_sets_aside_the_tail_of_an_evicted_topic() {
     let mut regions = evicted_copies();
     regions.cut();
