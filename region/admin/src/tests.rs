@@ -11,6 +11,7 @@ mod delayed;
 mod fan_out;
 mod fixture;
 mod geo;
+mod kafka_groups;
 mod key_lookup;
 mod leniency;
 mod matrix;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-/// Partitions of one share group that are looked at.
+/// Partitions of one share group that are looked at. The next one has an error, so that the group gets no lag that is too low.
 const SHARED_MAX: usize = 50_000;
 
 /// Each includes those before it.
@@ -37,16 +37,24 @@ pub(crate) struct Survey {
 }
 
 /// The existing partitions in which a group has an offset, an assignment or a subscription, with their logs.
-pub(super) fn partitions(
+pub(crate) fn partitions(
     context: &Context<'_>,
     namespace: &NamespaceName,
     group: &GroupStatus,
 ) -> Vec<(TopicName, PartitionReport)> {
     let mut all: BTreeMap<(&str, i32), PartitionReport> = BTreeMap::new();
     let shared = group.shared_topics.iter().flatten();
-    let shared = shared
+    let mut shared = shared
         .flat_map(|topic| (0..partition_count(context, namespace, topic)).map(move |index| (topic.as_str(), index)));
-    all.extend(shared.take(SHARED_MAX).map(|key| (key, PartitionReport::default())));
+    all.extend(shared.by_ref().take(SHARED_MAX).map(|key| (key, PartitionReport::default())));
+    if let Some(first_omitted) = shared.next() {
+        let error = format!(
+            "share group {} reads more than {SHARED_MAX} partitions, and those after this one are not shown; \
+             see their backlogs with `meridian topic describe`",
+            group.name
+        );
+        all.insert(first_omitted, PartitionReport { error: Some(error), ..PartitionReport::default() });
+    }
     for one in &group.offsets {
         let row = all.entry((&one.topic, one.partition)).or_default();
         row.offset = Some(one.offset);
