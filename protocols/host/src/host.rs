@@ -23,6 +23,8 @@ use service::{
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+const RESUME_TIME_MAX: Duration = Duration::from_secs(2);
+const RESUME_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The work of one turn, for storage and again for clients, in bytes plus [`EVENT_COST`] for each event.
 const TURN_COST_MAX: usize = 1 << 20;
 const EVENT_COST: usize = 512;
@@ -56,6 +58,9 @@ pub struct Host {
     /// The node waits for [`HostRequest::Idle`].
     must_check_idle: bool,
     is_evicted: bool,
+    /// Until when admin requests wait for a service that runs again, and when the next one is served.
+    resumes_by: Option<Mono>,
+    admin_at: Mono,
     unconfirmed: OwnershipGate<Input>,
     /// By session; `None` is its end.
     from_broker: VecDeque<(usize, Option<ClientEvent>)>,
@@ -89,6 +94,8 @@ impl Host {
             is_shutting_down: false,
             must_check_idle: false,
             is_evicted: false,
+            resumes_by: None,
+            admin_at: Mono::default(),
             unconfirmed: OwnershipGate::default(),
             from_broker: VecDeque::new(),
             admin_requests: VecDeque::new(),
@@ -281,8 +288,11 @@ impl Host {
             Phase::Stopped => return None,
             _ if !self.from_broker.is_empty() || !self.env.cx.events.is_empty() => now,
             Phase::Running if !self.env.deferred.responses.is_empty() => now,
-            Phase::Running if self.may_serve_clients() || !self.admin_requests.is_empty() => now,
-            Phase::Running => earliest(self.service.next_deadline(), self.env.state.restart_at),
+            Phase::Running if self.may_serve_clients() => now,
+            Phase::Running => {
+                let admin_at = self.admin_requests.front().map(|_| self.admin_at.max(self.env.cx.now.mono));
+                earliest(earliest(self.service.next_deadline(), self.env.state.restart_at), admin_at)
+            }
             Phase::Draining(_, deadline) | Phase::Failed(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
             Phase::Loading => None,
         };
@@ -400,8 +410,25 @@ impl Host {
         }
     }
 
+    /// Whether admin requests wait for a service that runs again after an eviction, so that they do not notice that.
+    fn is_resuming(&mut self) -> bool {
+        if !self.was_evicted() || self.admin_requests.is_empty() {
+            return false;
+        }
+        let now = self.env.cx.now.mono;
+        let until = *self.resumes_by.get_or_insert(now + RESUME_TIME_MAX);
+        now < until
+            && match self.service.handle_admin(&AdminRequest::default(), &mut self.env) {
+                Ok(summary) => summary["state"] == "starting",
+                Err((status, _)) => status == 503,
+            }
+    }
+
     fn serve_admin(&mut self) {
-        if let Some((id, request)) = self.admin_requests.pop_front() {
+        let is_resuming = self.is_resuming();
+        let now = self.env.cx.now.mono;
+        self.admin_at = if is_resuming { now + RESUME_POLL_INTERVAL } else { now };
+        if let Some((id, request)) = self.admin_requests.pop_front_if(|_| !is_resuming) {
             let response = self.service.handle_admin(&request, &mut self.env);
             match self.env.deferred.current.take().filter(|_| response.is_ok()) {
                 Some(ticket) => _ = self.env.deferred.waiting.insert(ticket, id),

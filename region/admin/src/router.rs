@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod dispatch;
+mod idle_services;
 mod key_path;
 pub(crate) mod non_persistent;
 pub(crate) mod path_names;

@@ -1,6 +1,7 @@
 """Two regions evict every idle topic and service of a protected namespace. Moves and restarts load none that is unchanged,
 and every client finds its backlog."""
 
+import json
 import os
 import sys
 
@@ -111,9 +112,31 @@ def evicted_services_keep_their_backlogs_through_a_switchover(regions):
     wait_until_services_stop(east)
 
     regions.geo("switchover", "west")
-    assert amqp_take(amqp_channel(west), "jobs", 1)[0][2] == b"3"
+    channel = amqp_channel(west)
+    assert amqp_take(channel, "jobs", 1)[0][2] == b"3"
+    channel.connection.close()
     with Mqtt(west, "device", **PERSISTENT) as device:
         assert device.take(1)[0].payload == b"reboot"
+
+
+def an_operator_finds_the_consumer_of_an_evicted_queue(regions):
+    west = regions.west
+    channel = amqp_channel(west)
+    channel.queue_declare("reports", durable=True)
+    channel.basic_publish("", "reports", b"1")
+    channel.connection.close()
+    wait_until_services_stop(west)
+
+    url = f"http://127.0.0.1:{west.ports['http']}"
+    code, out, err = run("group", "list", "--namespace", NAMESPACE, "--admin-url", url, "-o", "json")
+    assert code == 0, err
+    assert [group["lag"] for group in json.loads(out) if group["name"] == "reports"] == [1], out
+    assert metric(west, "meridian_broker_services_evicted") == 2
+
+    path = f"/admin/v2/persistent/{NAMESPACE}/reports"
+    assert west.ask("DELETE", path)[0] == 412
+    west.http("DELETE", f"{path}?force=true")
+    until("the queue is deleted", lambda: west.ask("GET", f"/admin/v2/meridian/amqp/{NAMESPACE}/queues/reports")[0] == 404)
 
 
 if __name__ == "__main__":
@@ -123,5 +146,6 @@ if __name__ == "__main__":
         moves_and_restarts_load_no_idle_topic,
         a_standby_that_was_away_catches_up_with_evicted_topics,
         evicted_services_keep_their_backlogs_through_a_switchover,
+        an_operator_finds_the_consumer_of_an_evicted_queue,
     ]
     run_checks(checks, pair.nodes, pair)

@@ -14,7 +14,7 @@ use crate::monitoring::prometheus::{self, MetricsAccess};
 use crate::router::path_names::{AmbiguousName, with_spaces};
 use crate::router::routes::{RouteMatch, find, nearest};
 use crate::router::tenant_limiter::TenantLimiter;
-use crate::router::{audit, key_path, non_persistent};
+use crate::router::{audit, idle_services, key_path, non_persistent};
 use crate::{HttpId, HttpRequest};
 use api::admin_command::AdminCommand;
 use api::request::Credentials;
@@ -132,7 +132,7 @@ pub(crate) fn dispatch(
     }
     non_persistent::check(route.method, &call)?;
     follow_up.if_not_found = lost_data_error(context, &call);
-    (route.handler)(context, call)
+    idle_services::run_with_services(context, route, call)
 }
 
 /// A 404 would tell the client that its topic, message or key does not exist, although another region may have it (I3).

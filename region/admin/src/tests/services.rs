@@ -9,6 +9,7 @@ use api::admin_command::AdminReply;
 use base::TopicName;
 use serde_json::json;
 use service::AdminRequest;
+use std::time::Duration;
 use tenancy::keys;
 
 const MQTT: &str = "/admin/v2/meridian/mqtt/acme/orders";
@@ -46,7 +47,11 @@ fn a_state_topic_keeps_its_subscription_and_goes_with_its_namespace() {
     let state = "/admin/v2/persistent/acme/orders/__transaction_amqp";
     fixture.ok(Put, state, "");
     fixture.ok(Put, &format!("{state}/subscription/state"), "");
-    fixture.ok(Post, &format!("{NAMESPACE}/unsubscribe/state"), "");
+    // The request first waits for the service, which this fixture does not run.
+    let http = fixture.start(Post, &format!("{NAMESPACE}/unsubscribe/state"), "");
+    assert!(fixture.response_to(http).is_none());
+    fixture.advance(Duration::from_secs(3));
+    assert_eq!(fixture.response_to(http).unwrap().status, 204);
     assert_eq!(fixture.get(&format!("{state}/subscriptions")), json!(["state"]));
     fixture.ok(Delete, NAMESPACE, "");
 }

@@ -10,7 +10,7 @@ use super::placement::check_namespace;
 use crate::session::env::SessionEnv;
 use api::hosted::{NamespaceRegions, ServiceId};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
-use base::{Mono, NamespaceName, TopicName};
+use base::{Domain, Mono, NamespaceName, TopicName};
 use context::BrokerContext;
 use membership::Owner;
 use serde_json::{Value, json};
@@ -20,11 +20,12 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::accounts::{Charge, MemoryKind};
+use tenancy::{BacklogPolicy, BacklogQuota, Resource};
 
 /// How long a service has no client before it may be evicted: at first, and at most (I2).
 pub(super) const IDLE_TIME_MIN: Duration = Duration::from_secs(1);
 const IDLE_TIME_MAX: Duration = Duration::from_secs(600);
-/// A service runs at least this often, because it does not learn of an operator who moves the subscription of a queue.
+/// A service runs at least this often, because it does not learn of every change to the subscriptions of its queues.
 const EVICTED_TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Entries whose owner one check verifies (I1).
 const VERIFIED_PER_CHECK: usize = 128;
@@ -81,7 +82,25 @@ impl EvictedService {
         Placement::of(&self.topic, core).as_ref() == Some(&self.placement)
             && core.directory.has_topic(&self.topic)
             && check_namespace(self.topic.namespace(), env).is_ok()
+            && policies_allow_eviction(self.topic.namespace(), &self.state, core)
     }
+}
+
+/// False if the service's consumers must stay connected, or a policy would change its backlogs.
+pub(super) fn policies_allow_eviction(namespace: &NamespaceName, state: &IdleState, core: &BrokerContext) -> bool {
+    let directory = &core.directory;
+    // Other clients would take the places of its consumers.
+    let has_quota =
+        directory.tenant(namespace.tenant()).is_some_and(|info| info.limits().of(Resource::Consumers).is_some());
+    let any_topic = TopicName::new(Domain::Persistent, namespace.clone(), "queue").ok();
+    let Some(policies) = any_topic.and_then(|topic| directory.effective(&topic)) else { return false };
+    let deletes_unused =
+        policies.storage.subscription_expiration_minutes.is_some() || policies.inactive_topics.delete_while_inactive;
+    let evicts =
+        |quota: BacklogQuota| quota.policy == BacklogPolicy::ConsumerBacklogEviction && quota.limit_s.is_some();
+    let expires = policies.storage.message_ttl_s.is_some() || evicts(policies.backlog_by_age);
+    let has_backlog = state.groups.iter().any(|(lag, _)| *lag > 0);
+    !(has_quota || deletes_unused || directory.has_topic_policies(namespace) || (expires && has_backlog))
 }
 
 impl EvictedServices {
@@ -158,15 +177,20 @@ impl EvictedServices {
         let entry = self.by_service.get(service).filter(|entry| entry.load_at.is_some() && entry.is_valid(env))?;
         let limit: usize = request.query.get("limit").filter(|_| is_survey(request))?.parse().ok()?;
         let shows_idle = !entry.state.hides_idle_groups || request.query.contains_key("idle");
-        let mut groups = entry.state.groups.iter().filter(|(lag, _)| shows_idle || *lag > 0);
-        let page = groups.by_ref().take(limit);
-        let items: Vec<Value> = page.filter_map(|(_, item)| serde_json::from_str(item).ok()).collect();
-        Some(json!({ "items": items, "hasMore": groups.next().is_some() }))
+        let groups = entry.state.groups.iter().filter(|(lag, _)| shows_idle || *lag > 0);
+        let mut items: Vec<Value> = groups.filter_map(|(_, item)| serde_json::from_str(item).ok()).collect();
+        if let Some(after) = request.query.get("after").filter(|_| service.kind == Kind::Amqp) {
+            items.retain(|item| item["name"].as_str() > Some(after.as_str()));
+            items.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
+        }
+        let has_more = items.len() > limit;
+        items.truncate(limit);
+        Some(json!({ "items": items, "hasMore": has_more }))
     }
 }
 
 /// Whether a request is that of a scrape, or of a list of all groups. It does not count as use.
 pub(super) fn is_survey(request: &AdminRequest) -> bool {
-    let is_unfiltered = request.query.keys().all(|name| name == "limit" || name == "idle");
+    let is_unfiltered = request.query.keys().all(|name| ["limit", "idle", "after"].contains(&name.as_str()));
     request.path == ["lag"] && !request.is_delete && is_unfiltered
 }

@@ -8,7 +8,7 @@
 
 use super::{Host, Hosts, emit};
 use crate::session::env::SessionEnv;
-use crate::session::services::evicted::Placement;
+use crate::session::services::evicted::{Placement, policies_allow_eviction};
 use api::hosted::{HostEvent, ServiceId};
 use api::io::{AdminId, ConnId};
 use base::{Mono, NamespaceName};
@@ -82,6 +82,7 @@ impl Host {
             Stage::Running | Stage::Leaving { .. } => return,
         }
         let idle = idle.filter(|idle| idle.until.is_none_or(|until| until >= now + WORK_WAIT));
+        let idle = idle.filter(|idle| policies_allow_eviction(&self.service.namespace, idle, env.router.core));
         let is_unused = self.is_unused() && self.admin_requests.is_empty();
         match idle.filter(|_| is_unused).zip(Placement::of(&self.topic, env.router.core)) {
             Some((state, placement)) => {
