@@ -35,9 +35,26 @@ pub(super) fn cut_positions(history: &History, topic: &str) -> BTreeSet<Position
     }
     let survivors: BTreeSet<_> = surviving(history).map(|sub| sub.region).collect();
     let last_tenure = regions.keys().last().map(|last| last.ledger.tenure());
-    regions
-        .retain(|position, shown_in| Some(position.ledger.tenure()) < last_tenure && !shown_in.is_superset(&survivors));
+    let skipped = skipped_by_lost_regions(history, topic);
+    regions.retain(|position, shown_in| {
+        let is_skipped = skipped.iter().any(|(before, after)| before < position && position < after);
+        Some(position.ledger.tenure()) < last_tenure && (is_skipped || !shown_in.is_superset(&survivors))
+    });
     regions.into_keys().collect()
+}
+
+/// The neighbouring positions between which the log of a region that was later lost passed from one tenure to another.
+///
+/// All surviving regions may have shown a tail that only the lost one, as the next primary, did not have.
+fn skipped_by_lost_regions(history: &History, topic: &str) -> Vec<(Position, Position)> {
+    let mut shown = BTreeMap::<_, BTreeSet<Position>>::new();
+    let audited = history.delivered.iter().filter(|one| one.sub.name == AUDIT && one.sub.topic == topic);
+    for one in audited.filter(|one| history.is_lost(one.sub.region)) {
+        shown.entry((one.sub.region, one.boot)).or_default().insert(one.position);
+    }
+    let neighbours = shown.values().flat_map(|positions| positions.iter().zip(positions.iter().skip(1)));
+    let moves = neighbours.filter(|(before, after)| before.ledger.tenure() < after.ledger.tenure());
+    moves.map(|(before, after)| (*before, *after)).collect()
 }
 
 fn audits(history: &History) -> impl Iterator<Item = &SubKey> {

@@ -3,19 +3,38 @@
 use super::tasks::sockets;
 use super::{Phase, World};
 use crate::history::scale::Path;
+use crate::options::Workload;
 use crate::queue::{MS, SECOND, Time};
 
 const PERIOD: Time = 3 * SECOND;
 /// An outage may end at any step of an eviction, or well after it.
 const OUTAGES: [Time; 6] = [0, 200 * MS, 300 * MS, 500 * MS, SECOND, 2 * SECOND];
+/// A service is evicted only some seconds after its namespace's last usage was stored.
+const SERVICE_OUTAGE: Time = 7 * SECOND;
 
 /// Whether clients cannot connect now.
 pub(super) fn are_clients_cut_off(world: &World) -> bool {
-    if !world.options.evicts || !matches!(world.phase, Phase::Faults { .. }) {
+    let Phase::Faults { until } = world.phase else { return false };
+    if !world.options.evicts {
         return false;
+    }
+    if is_service_outage(world, until) {
+        return true;
     }
     let mut rng = world.seed.fork(&format!("client outage {}", world.now / PERIOD));
     rng.pick(&OUTAGES).is_some_and(|outage| world.now % PERIOD < *outage)
+}
+
+/// Every other run with MQTT or AMQP has one long outage, before the planned faults end at `until`.
+fn is_service_outage(world: &World, until: Time) -> bool {
+    let options = &world.options;
+    let has_services = options.runs(Workload::Mqtt) || options.runs(Workload::Amqp);
+    if !has_services || options.seed.is_multiple_of(2) {
+        return false;
+    }
+    let slack = options.faults_for.saturating_sub(SERVICE_OUTAGE);
+    let end = until - world.seed.fork("service outage").below(slack + 1);
+    (end.saturating_sub(SERVICE_OUTAGE)..end).contains(&world.now)
 }
 
 /// Called periodically.
