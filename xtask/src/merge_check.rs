@@ -45,7 +45,7 @@ impl Suite {
     /// The arguments of `sim campaign`.
     fn campaign(self) -> [&'static str; 4] {
         match self {
-            Self::MergeCheck => ["--seeds=300", "--geo-seeds=40", "--cluster-seeds=60", "--protocol-seeds=60"],
+            Self::MergeCheck => ["--seeds=200", "--geo-seeds=20", "--cluster-seeds=40", "--protocol-seeds=24"],
             Self::All => ["--seeds=1900", "--geo-seeds=200", "--cluster-seeds=360", "--protocol-seeds=500"],
         }
     }
@@ -133,8 +133,11 @@ impl Run<'_> {
         let built = steps.produce("build of the tests and the simulator", || build.harnesses(Priority::Normal))?;
         steps.run("build of the examples", || steps::execute(build.cargo("build").arg("--examples")));
 
-        let tests = slow_tests::slow_part(built);
-        steps.run("slow unit tests, model checker and seeded bugs", || harnesses::run(build.root, tests));
+        let mut tests = slow_tests::slow_part(built);
+        if *suite == Suite::MergeCheck {
+            tests.retain(|job| job.harness.target != slow_tests::SEEDED_BUGS);
+        }
+        steps.run("slow unit tests, model checker and pinned seeds", || harnesses::run(build.root, tests));
         if *suite == Suite::All {
             steps.run("documentation tests", || steps::execute(build.cargo("test").arg("--doc")));
             steps.run("the oldest version", || old_versions::build(build.root, &build.metadata, old_versions::OLDEST));

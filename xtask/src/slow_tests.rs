@@ -6,9 +6,14 @@
 use crate::artifacts::Executable;
 use crate::harnesses::{Job, Selection};
 
+/// The harness that tests the simulator's checkers, and not the server. Its searches grow long whenever a change to the server
+/// gives the recorded seeds other runs, so only `--all` has it.
+pub(crate) const SEEDED_BUGS: &str = "seeded_bugs";
+
 /// The package's directory, the harness's target, and its slow tests.
 const SLOW: &[(&str, &str, Selection)] = &[
     ("chaos/model", "integration", Selection::All),
+    ("chaos/sim", SEEDED_BUGS, Selection::All),
     ("chaos/sim", "seeds", Selection::All),
     ("cli", "integration", Selection::Only(&["bench::all_rows_are_measured_against_baselines_and_goals"])),
     (

@@ -7,7 +7,7 @@
 //!
 //! **Out of scope**  Whole regions (`world`), chains of ledgers (`managed`).
 //!
-//! **Tests**  `tests/seeds.rs`: hundreds of seeds pass, each of the ledger crate's seeded bugs is caught.
+//! **Tests**  `tests/seeds.rs`: hundreds of seeds pass. `tests/seeded_bugs.rs`: each of the ledger crate's seeded bugs is caught.
 
 use crate::bugs::Bug;
 use crate::disk::{DiskImage, SimDisk};
