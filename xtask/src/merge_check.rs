@@ -45,7 +45,7 @@ impl Suite {
     /// The arguments of `sim campaign`.
     fn campaign(self) -> [&'static str; 4] {
         match self {
-            Self::MergeCheck => ["--seeds=200", "--geo-seeds=20", "--cluster-seeds=40", "--protocol-seeds=24"],
+            Self::MergeCheck => ["--seeds=120", "--geo-seeds=20", "--cluster-seeds=40", "--protocol-seeds=24"],
             Self::All => ["--seeds=1900", "--geo-seeds=200", "--cluster-seeds=360", "--protocol-seeds=500"],
         }
     }

@@ -15,11 +15,19 @@
 //!
 //! **Tests**  `topic_tests/eviction/replicated.rs`.
 
-use crate::replication::seals::drains::WaitingDrain;
 use crate::topics::Topics;
+use api::io::AdminId;
 use base::{Domain, Mono, NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// A request for the state of a topic's replication, which waits for the comparison (`replication::seals::drains`).
+#[derive(Debug)]
+pub(crate) struct WaitingDrain {
+    pub id: AdminId,
+    pub topic: TopicName,
+    pub until: Mono,
+}
 
 /// One namespace, as compared with one region.
 #[derive(Debug)]

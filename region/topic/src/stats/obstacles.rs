@@ -12,8 +12,9 @@ use crate::replication::links::replicas::{ReplicaState, mirrored_horizon};
 use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
 use crate::stats::divergence::{needed_after, needed_up_to, undeleted};
 use crate::stats::lags::lags;
+use crate::summary::replicas::given_up_standby;
 use crate::transactions::first_awaited;
-use base::{Loss, LossKind, Position, RegionName, TopicName};
+use base::{Loss, LossKind, Position, RegionName};
 use parity::{Obstacle, Severity, StateKind};
 use tenancy::ServiceTopic;
 
@@ -92,12 +93,6 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
 fn given_up_standbys(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
     let given_up = path.replication.links.out.iter().filter(|(_, link)| link.standby.is_given_up);
     given_up.map(|(to, _)| given_up_standby(path.log.name(), to)).collect()
-}
-
-pub(crate) fn given_up_standby(topic: &TopicName, to: &RegionName) -> (RegionName, Obstacle) {
-    let what = format!("{topic} has given up region {to}, which was too far behind");
-    let remedy = format!("start region {to} or make room in it, and wait until it has caught up");
-    (to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy).resolving_if(true))
 }
 
 /// Entries of incomplete transactions, which the other regions would show.

@@ -3,13 +3,12 @@
 //! **Out of scope**  Whether those regions still have the replicas that the seals name (`broker::topics::comparisons`).
 
 use crate::TopicEnv;
-use crate::stats::obstacles::given_up_standby;
 use crate::summary::Summary;
 use api::admin_command::{OriginWatermark, TopicDrain};
 use api::stats::ReplicatorStats;
 use base::{Now, Position, RegionId, RegionName, Tenure, TopicName};
 use context::BrokerContext;
-use parity::{Lag, LocalSubscription, TopicLink};
+use parity::{Lag, LocalSubscription, Obstacle, Severity, StateKind, TopicLink};
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
 
@@ -154,6 +153,12 @@ impl Summary {
         };
         self.replicas(core).filter_map(watermark).collect()
     }
+}
+
+pub(crate) fn given_up_standby(topic: &TopicName, to: &RegionName) -> (RegionName, Obstacle) {
+    let what = format!("{topic} has given up region {to}, which was too far behind");
+    let remedy = format!("start region {to} or make room in it, and wait until it has caught up");
+    (to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy).resolving_if(true))
 }
 
 /// The stats of evicted topics that have this lag in a region.

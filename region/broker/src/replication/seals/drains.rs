@@ -3,9 +3,10 @@
 
 use crate::router::TopicRouter;
 use crate::topics::Topics;
+use crate::topics::comparisons::WaitingDrain;
 use api::admin_command::TopicOp;
 use api::io::AdminId;
-use base::{Mono, TopicName};
+use base::TopicName;
 use context::BrokerContext;
 use std::time::Duration;
 use topic::call::TopicCall;
@@ -13,13 +14,6 @@ use topic::log::replay::CreateTopic;
 
 /// After this time, the topic is loaded for its response.
 const WAIT_MAX: Duration = Duration::from_secs(5);
-
-#[derive(Debug)]
-pub(crate) struct WaitingDrain {
-    id: AdminId,
-    topic: TopicName,
-    until: Mono,
-}
 
 /// Passes [`TopicOp::Drain`] to a topic, now or once its summary can respond.
 pub(crate) fn request(id: AdminId, topic: &TopicName, router: &mut TopicRouter<'_>) {
