@@ -26,6 +26,12 @@ def wait_until_ready(primary, standby):
     until("the standby is ready", lambda: geo(primary, "check", "--to", standby.name)[0] == 0, 60)
 
 
+def has_everything(primary, standby):
+    """A standby that lags a little is ready too, because a switchover waits for it."""
+    status, drain = primary.ask("GET", f"/admin/v2/meridian/geo/drain/{NAMESPACE}")
+    return status == 200 and not drain["untold"] and not drain["behind"][standby.name]["messages"]
+
+
 def has_loaded_topics(node):
     return "idle-" in str(node.http("GET", "/admin/v2/broker-stats/bookieops"))
 
@@ -78,7 +84,7 @@ def a_standby_that_was_away_catches_up_with_evicted_topics(regions):
     assert metric(west, "pulsar_replication_backlog", "") == TOPICS
 
     east.start()
-    wait_until_ready(west, east)
+    until("east has caught up", lambda: has_everything(west, east), 60)
     west.kill()
     regions.geo("failover", "east", "--accept-loss")
     consume(east, "second")
