@@ -8,6 +8,7 @@
 use base::OwnerId;
 use context::scheduling::{SchedulingClass, Share};
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 #[derive(Debug, Default)]
 struct Account {
@@ -67,9 +68,10 @@ impl CacheUsage {
         Some((Share { class, weight }, bytes))
     }
 
-    /// The tenants that have something cached.
-    pub(crate) fn classes(&self) -> impl Iterator<Item = SchedulingClass> {
-        self.accounts.keys().copied()
+    /// The tenants that have something cached, from the one after `after`.
+    pub(crate) fn classes_after(&self, after: Option<SchedulingClass>) -> impl Iterator<Item = SchedulingClass> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.accounts.range((from, Bound::Unbounded)).map(|(class, _)| *class)
     }
 
     /// A tenant's least recently used topic.

@@ -35,6 +35,7 @@ const GRACE: Duration = Duration::from_millis(100);
 const RETRY: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_secs(30));
 /// After this many attempts, other topics are selected in its place.
 const QUICK_ATTEMPTS: u32 = 8;
+const TENANTS_PER_REVIEW: usize = 250;
 /// Roughly the memory that replication to one region adds to a topic.
 const LINK_BYTES: usize = 24 << 10;
 
@@ -56,6 +57,8 @@ pub(crate) struct Eviction {
     following: BTreeSet<OwnerId>,
     /// The tenants that may be over their limit for caches.
     short: BTreeSet<SchedulingClass>,
+    /// The next review of tenants continues after this one.
+    last_reviewed: Option<SchedulingClass>,
     /// When to select topics next.
     review_at: Option<Mono>,
     paused_until: Mono,
@@ -82,9 +85,11 @@ impl Eviction {
         self.review_at = Some(Mono(0));
     }
 
-    /// Called periodically, because a tenant's other state may have grown.
+    /// Called periodically, because a tenant's other state may have grown. Many tenants take turns.
     pub(crate) fn review_tenants(&mut self) {
-        self.short.extend(self.idle.classes());
+        let next: Vec<_> = self.idle.classes_after(self.last_reviewed).take(TENANTS_PER_REVIEW).collect();
+        self.last_reviewed = next.get(TENANTS_PER_REVIEW - 1).copied();
+        self.short.extend(next);
         if !self.short.is_empty() {
             self.review_now();
         }
@@ -215,5 +220,24 @@ impl Eviction {
             },
             None => Departure::Other,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_tenants_take_turns_in_the_reviews() {
+        let mut eviction = Eviction::default();
+        for number in 0..600 {
+            eviction.idle.record(OwnerId(number), Share { class: SchedulingClass(number), weight: 1 }, 1);
+        }
+        let reviewed = [(); 4].map(|()| {
+            eviction.review_tenants();
+            let classes = std::mem::take(&mut eviction.short);
+            (classes.first().map(|class| class.0), classes.len())
+        });
+        assert_eq!(reviewed, [(Some(0), 250), (Some(250), 250), (Some(500), 100), (Some(0), 250)]);
     }
 }
