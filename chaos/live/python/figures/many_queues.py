@@ -8,11 +8,14 @@ from itertools import batched
 from pathlib import Path
 
 from measured_server import report, seconds_of, status_mib
+from pika.exceptions import ConnectionClosedByBroker
+from region import until
 from services.fixtures import Server, amqp_channel, amqp_take
 
 QUEUES_PER_EXCHANGE = 100
 UNCONFIRMED_MESSAGES = 100
 BODY = bytes(100)
+INTERNAL_ERROR = 541
 
 
 def fill(server: Server, queues: int, messages: int) -> None:
@@ -38,6 +41,20 @@ def check_queue(server: Server, number: int, messages: int) -> None:
     channel.connection.close()
 
 
+def wait_for_queue(server: Server, number: int, messages: int) -> None:
+    """A node that is still opening its queues can refuse a read. An application then connects again."""
+
+    def has_delivered() -> bool:
+        try:
+            check_queue(server, number, messages)
+        except ConnectionClosedByBroker as error:
+            assert error.reply_code == INTERNAL_ERROR, error
+            return False
+        return True
+
+    until("the queue delivers a message", has_delivered, 600)
+
+
 def measure(server: Server, queues: int, messages: int) -> dict[str, float]:
     fill(server, queues, messages)
     figures = {
@@ -47,7 +64,7 @@ def measure(server: Server, queues: int, messages: int) -> dict[str, float]:
         "peak memory, MiB": status_mib(server.process.pid, "VmHWM"),
     }
     server.kill()
-    restart_seconds = seconds_of(server.start) + seconds_of(lambda: check_queue(server, queues - 1, messages))
+    restart_seconds = seconds_of(server.start) + seconds_of(lambda: wait_for_queue(server, queues - 1, messages))
     return figures | {
         "restart: first message of the last queue, s": restart_seconds,
         "restart: peak memory, MiB": status_mib(server.process.pid, "VmHWM"),

@@ -207,7 +207,7 @@ fn has_unread(queue: &Queue) -> bool {
 /// For a queue with unread messages and an empty window.
 fn unreadable(queue: &Queue) -> Error {
     let (kind, cause) = if queue.is_reading {
-        (ErrorKind::Unavailable, "cannot read them now; check the object store")
+        (ErrorKind::Unavailable, "its node is overloaded or cannot read them; try again, or check the object store")
     } else {
         (ErrorKind::LimitExceeded, "too many of its dead letters wait; check its dead-letter exchange")
     };
