@@ -42,7 +42,7 @@ def check_queue(server: Server, number: int, messages: int) -> None:
 
 
 def wait_for_queue(server: Server, number: int, messages: int) -> None:
-    """A node that is still opening its queues can refuse a read. An application then connects again."""
+    """A read can fail soon after a restart. An application then connects again."""
 
     def has_delivered() -> bool:
         try:
