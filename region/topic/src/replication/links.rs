@@ -306,7 +306,8 @@ impl Links {
 
     /// Gives a new primary a link to a standby that had the whole log when both evicted it (ADR 0074).
     ///
-    /// The cursor decides only the lag: a link to an exact copy always resumes at the end that the copy reports.
+    /// Like a stored cursor, this one counts as the standby's confirmation until the link opens. It skips no entry, because a
+    /// link to an exact copy always resumes at the end that the copy reports.
     pub(crate) fn create_link_at_end(&mut self, region: RegionName, log: &mut TopicLog, now: Now) {
         if !log.is_copy_primary() || self.out.contains_key(&region) {
             return;
