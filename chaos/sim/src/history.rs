@@ -9,7 +9,7 @@ pub mod scale;
 use crate::clocks::Drift;
 use crate::queue::Time;
 use api::usage::Usage;
-use base::{LedgerId, NodeId, OwnerId, Position};
+use base::{LedgerId, NodeId, OwnerId, Position, Tenure};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -301,6 +301,8 @@ pub struct History {
     pub is_ordered: bool,
     /// The standbys are exact copies.
     pub has_copies: bool,
+    /// For each topic, the tenures that failovers have begun, with the ends of the earlier ones in the new primary's log.
+    pub offers: BTreeMap<(String, Tenure), Vec<Position>>,
     /// The lost region that has returned on old disks, and the step of that.
     pub old_disks: Option<(usize, u64)>,
     /// When a lost region returned on empty or old disks.

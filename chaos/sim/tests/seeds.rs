@@ -482,7 +482,26 @@ fn exact_copies_are_rebuilt_on_empty_and_old_disks() {
 
 #[test]
 fn a_tail_that_only_a_lost_primary_has_lacked_is_published_late() {
-    assert_passes(Kind::Protected.options(139).with_wipes(), "protected --wipes");
+    for seed in [139, 145, 203, 226] {
+        assert_passes(Kind::Protected.options(seed).with_wipes(), "protected --wipes");
+    }
+}
+
+#[test]
+fn a_primary_on_old_disks_appends_nothing_before_a_standby_has_shown_it() {
+    assert_passes(Kind::Protected.options(161).with_wipes(), "protected --wipes");
+}
+
+#[test]
+fn the_regions_agree_again_after_a_primary_on_old_disks_has_served_without_a_standby() {
+    for seed in [117, 181, 186] {
+        assert_passes(Kind::Lease.options(seed).with_wipes(), "lease --wipes");
+    }
+}
+
+#[test]
+fn the_ledger_that_a_cut_divides_keeps_its_exact_size() {
+    assert_passes(Kind::Protected.options(109).with_wipes(), "protected --wipes");
 }
 
 #[test]

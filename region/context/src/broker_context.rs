@@ -94,6 +94,7 @@ pub struct BrokerContext {
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
     pub unconfirmed_primaries: UnconfirmedPrimaries,
+    pub restarted_copies: crate::primary::RestartedCopies,
     /// The protected namespaces that this region had before it started on old or empty disks (`primary` I3).
     pub emptied: std::collections::BTreeSet<NamespaceName>,
     pub failover: crate::failover::FailoverView,
@@ -212,6 +213,7 @@ impl BrokerContext {
             switchover_deadlines: BTreeMap::new(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
+            restarted_copies: Default::default(),
             emptied: Default::default(),
             failover: Default::default(),
             deleted_claims: DeletedClaims::default(),

@@ -20,7 +20,7 @@
 
 use crate::BrokerContext;
 use api::io::ConnId;
-use base::{NamespaceName, RegionId, RegionName, TopicName};
+use base::{Mono, NamespaceName, RegionId, RegionName, TopicName};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::service::{Kind, MQTT_TOPIC};
@@ -103,6 +103,27 @@ impl UnconfirmedPrimaries {
 
     pub fn contains(&self, namespace: &NamespaceName) -> bool {
         self.0.contains(namespace)
+    }
+}
+
+/// The namespaces with exact copies that this node had when it started. Its region may run on old disks.
+#[derive(Debug, Default)]
+pub struct RestartedCopies {
+    namespaces: BTreeSet<NamespaceName>,
+    until: Option<Mono>,
+}
+
+impl RestartedCopies {
+    /// By then, the comparison of seals has loaded the topics that differ from a standby's (ADR 0074).
+    const PERIOD: Duration = Duration::from_secs(60);
+
+    pub fn add(&mut self, namespace: NamespaceName, now: Mono) {
+        self.namespaces.insert(namespace);
+        self.until = Some(now + Self::PERIOD);
+    }
+
+    pub fn contains(&self, namespace: &NamespaceName, now: Mono) -> bool {
+        self.until.is_some_and(|until| now < until) && self.namespaces.contains(namespace)
     }
 }
 

@@ -15,6 +15,7 @@ mod dispatch_rates;
 pub mod foreign_ids;
 mod former_copy;
 pub(crate) mod group_hold;
+mod handed_over;
 mod idempotence;
 pub(crate) mod imported;
 mod journal;

@@ -34,6 +34,7 @@ pub(crate) use apps::{
 pub(crate) use moved::{is_missing_after_move, owed_messages};
 pub(crate) use recovery::check_recovery;
 pub(crate) use recreated_topic::recreated_missing;
+pub(crate) use replicas::regions_agree;
 pub(crate) use usage::check_usage;
 
 use crate::history::History;

@@ -35,26 +35,19 @@ pub(super) fn cut_positions(history: &History, topic: &str) -> BTreeSet<Position
     }
     let survivors: BTreeSet<_> = surviving(history).map(|sub| sub.region).collect();
     let last_tenure = regions.keys().last().map(|last| last.ledger.tenure());
-    let skipped = skipped_by_lost_regions(history, topic);
     regions.retain(|position, shown_in| {
-        let is_skipped = skipped.iter().any(|(before, after)| before < position && position < after);
-        Some(position.ledger.tenure()) < last_tenure && (is_skipped || !shown_in.is_superset(&survivors))
+        let is_absent = !shown_in.is_superset(&survivors) || was_lacked_after_failover(history, topic, *position);
+        Some(position.ledger.tenure()) < last_tenure && is_absent
     });
     regions.into_keys().collect()
 }
 
-/// The neighbouring positions between which the log of a region that was later lost passed from one tenure to another.
-///
-/// All surviving regions may have shown a tail that only the lost one, as the next primary, did not have.
-fn skipped_by_lost_regions(history: &History, topic: &str) -> Vec<(Position, Position)> {
-    let mut shown = BTreeMap::<_, BTreeSet<Position>>::new();
-    let audited = history.delivered.iter().filter(|one| one.sub.name == AUDIT && one.sub.topic == topic);
-    for one in audited.filter(|one| history.is_lost(one.sub.region)) {
-        shown.entry((one.sub.region, one.boot)).or_default().insert(one.position);
-    }
-    let neighbours = shown.values().flat_map(|positions| positions.iter().zip(positions.iter().skip(1)));
-    let moves = neighbours.filter(|(before, after)| before.ledger.tenure() < after.ledger.tenure());
-    moves.map(|(before, after)| (*before, *after)).collect()
+/// Whether the primary of the last failover has lacked this position. All surviving regions may have shown it before they cut their logs.
+fn was_lacked_after_failover(history: &History, topic: &str, position: Position) -> bool {
+    let last = history.offers.keys().map(|(_, tenure)| *tenure).max().filter(|last| *last > position.ledger.tenure());
+    let Some(ends) = last.and_then(|last| history.offers.get(&(topic.to_owned(), last))) else { return false };
+    let writer = |position: &Position| (position.ledger.tenure(), position.ledger.region());
+    !ends.iter().any(|end| writer(end) == writer(&position) && position <= *end)
 }
 
 fn audits(history: &History) -> impl Iterator<Item = &SubKey> {
@@ -73,17 +66,18 @@ pub(super) fn check_logs(history: &History, found: &mut Vec<Violation>) {
     // A message resent after the loss of its region may still arrive from that region later.
     let may_repeat =
         |message: &Message| history.has_primary && !history.is_fault_free && history.resent.contains(message);
+    let periods = periods(history);
     for sub in audits(history) {
         let log = log_of(history, sub, found);
         let mut positions: Positions<'_> = BTreeMap::new();
-        let mut last: BTreeMap<(usize, Option<usize>), u64> = BTreeMap::new();
+        let mut last: BTreeMap<(usize, Option<usize>, Option<usize>), u64> = BTreeMap::new();
         for (position, messages) in &log {
             for message in messages {
                 let plan = history.producers.get(message.producer);
                 if !sent.contains(message) || !plan.is_some_and(|plan| plan.reaches(sub.region, &sub.topic)) {
                     found.push(Violation::new(ViolationKind::Phantom, format!("{sub:?} {position}: {message:?}")));
                 }
-                let origin = (message.producer, origins.get(message).copied());
+                let origin = (message.producer, origins.get(message).copied(), periods.get(message).copied());
                 let others = positions.entry(message).or_default();
                 let other = others.last().copied();
                 others.push(*position);
@@ -105,6 +99,21 @@ pub(super) fn check_logs(history: &History, found: &mut Vec<Violation>) {
         }
         check_receipts(history, sub, &positions, found);
     }
+}
+
+/// For each confirmed message, how often its region had taken over in a failover, or returned on old disks. The region's messages from
+/// before that may follow it as late messages.
+fn periods(history: &History) -> BTreeMap<Message, usize> {
+    let failovers: BTreeSet<_> = history.offers.keys().map(|(_, tenure)| *tenure).collect();
+    let mut periods = BTreeMap::new();
+    for acked in &history.acked {
+        let failovers = acked.position.map_or(0, |position| failovers.range(..=position.ledger.tenure()).count());
+        let is_restored = history.old_disks.is_some_and(|(region, _)| history.origin_of(acked) == Some(region));
+        let is_after_restore = is_restored && history.returned_at.is_some_and(|returned_at| returned_at <= acked.at);
+        let messages = (acked.first..=acked.last).map(|number| Message { producer: acked.producer, number });
+        periods.extend(messages.map(|message| (message, failovers + usize::from(is_after_restore))));
+    }
+    periods
 }
 
 /// The positions of each message in one replica of a topic.
@@ -172,6 +181,13 @@ pub(super) fn check_regions(history: &History, found: &mut Vec<Violation>) {
             }
         }
     }
+}
+
+/// Whether [`check_regions`] would pass now.
+pub(crate) fn regions_agree(history: &History) -> bool {
+    let mut found = Vec::new();
+    check_regions(history, &mut found);
+    found.is_empty()
 }
 
 /// Where messages were stored first, when producers go from region to region.

@@ -13,7 +13,7 @@ use super::{Event, Fault, Phase, World};
 use crate::bugs::Bug;
 use crate::history::PrimaryUpdate;
 use crate::history::operations::Action;
-use crate::host::WALL_START_MS;
+use crate::host::{ShardRef, WALL_START_MS};
 use crate::options::NAMESPACE;
 use crate::options::Workload;
 use crate::queue::{MS, SECOND, Time};
@@ -21,12 +21,14 @@ use admin::{HttpId, HttpResponse, Method};
 use base::{Mono, Now, RegionName};
 use bytes::Bytes;
 use meta_api::MetaEvent;
+use node::Output;
 use parity::{DrainStatus, MoveKind, MovePlan, MoveQuery, MoveRegion, MoveRequest, MoveResponse, PrimaryMove};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::PrimaryRecord;
 use tenancy::keys::Key;
+use wire::region::RegionFrame;
 
 const REQUEST_TIMEOUT: Time = 3 * SECOND;
 /// The longest client pause in a planned move.
@@ -337,5 +339,18 @@ fn decode_response(ask: &MoveRequest, response: &HttpResponse) -> MoveResponse {
         409 => read(response, MoveResponse::Conflict),
         503 => MoveResponse::Unreachable(reason()),
         _ => MoveResponse::Rejected(reason()),
+    }
+}
+
+impl World {
+    /// Notes what the log of a region has when a failover has made it the primary.
+    pub(super) fn record_offer(&mut self, by: ShardRef, output: &Output) {
+        let Output::Region { frame: RegionFrame::Open { topic, copy: Some(offer), .. }, .. } = output else { return };
+        let region = &self.regions[self.hosts[by.host].region];
+        let failover = region.primary_record().copies.map(|copies| copies.failover);
+        if offer.primary == region.number && failover == Some(offer.tenure) {
+            // A later offer may end a tenure earlier, for a standby that has another history of it.
+            self.history.offers.entry((topic.to_string(), offer.tenure)).or_insert_with(|| offer.ends.clone());
+        }
     }
 }

@@ -171,6 +171,7 @@ impl World {
                 self.trace.record(self.now, format_args!("{by} > {}", describe_output(&output)));
             }
             gateways::record_output(self, by, &output);
+            self.record_offer(by, &output);
             self.execute_one(by, output);
         }
         super::zones::record_reads(self, by);

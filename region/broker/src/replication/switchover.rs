@@ -58,6 +58,9 @@ impl PrimaryState {
                 core.unconfirmed_primaries.add(namespace.clone());
                 self.confirm_by = Some(now.mono + CONFIRM_TIMEOUT);
             }
+            if core.log_copies(&namespace).is_some() {
+                core.restarted_copies.add(namespace.clone(), now.mono);
+            }
             core.record_listed_region(&namespace, now.mono);
             // Only the wall clock tells how long a switchover has run before this start.
             let begun_ms = core.directory.primary(&namespace).and_then(|record| record.changed_ms);

@@ -125,6 +125,10 @@ impl DataPath {
             return self.restart_link(region, env);
         }
 
+        if self.replication.links.finds_other_history(region, frame, &self.log) {
+            return self.with_sender(region, env, LinkSender::handle_connected);
+        }
+
         let is_of_backfill = self.replication.links.handle_backfill_frame(frame, &mut self.log, env);
         if !is_of_backfill {
             let is_held_back = self.replication.links.check_watermark(region, frame, &mut self.log, env);
@@ -168,7 +172,7 @@ impl DataPath {
                 match effect {
                     LinkEffect::Send(mut frame) => {
                         if let RegionFrame::Open { copy, .. } = &mut frame {
-                            *copy = self.log.copy_offer();
+                            *copy = self.replication.links.copy_offer(region, &self.log);
                         }
                         charge_link(region, &frame, &mut self.log, env);
                         send_in(self.replication.links.group, env.out, region, with_generation(frame, env.core));

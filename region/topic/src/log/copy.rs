@@ -49,7 +49,13 @@ fn is_copied_cursor(name: &str, properties: &BTreeMap<String, String>) -> bool {
 
 /// Each region derives the index of times from its own log.
 fn is_copied_record(key: &[u8]) -> bool {
-    let local = [PRIMARY_KEY, super::tail::LATE_TXN_PREFIX, super::time_index::PREFIX, super::time_rule::MARK];
+    let local = [
+        PRIMARY_KEY,
+        super::handed_over::KEY,
+        super::tail::LATE_TXN_PREFIX,
+        super::time_index::PREFIX,
+        super::time_rule::MARK,
+    ];
     !local.iter().any(|local| key.starts_with(local))
 }
 
@@ -443,6 +449,26 @@ impl TopicLog {
         let horizon = self.compacted.horizon().filter(|_| role.is_primary).unwrap_or(Position::EARLIEST);
         let values_end = horizon.min(self.ledger.chain().dropped_up_to());
         Some(Box::new(CopyOffer { tenure: role.tenure, primary: role.primary, ends, inherited, values_end }))
+    }
+
+    /// Whether the log passes over this position within one tenure, and has never had its entry. A primary on old disks that reached no
+    /// standby has continued its tenure in a new ledger, so the copies of that tenure differ although their ends do not show it.
+    pub(crate) fn passes_over(&self, position: Position) -> bool {
+        let chain = self.ledger.chain();
+        let next = chain.next(position);
+        let is_between_entries = chain.contains(chain.clamp(position)) && chain.contains(next);
+        is_between_entries
+            && ends::has_same_writer(position, next)
+            && !chain.contains(position)
+            && !chain.is_dropped(position)
+    }
+
+    /// The offer for a standby whose last entry this log [passes over](Self::passes_over). It ends that tenure where the logs part.
+    pub(crate) fn copy_offer_before(&self, passed: Position) -> Option<Box<CopyOffer>> {
+        let mut offer = self.copy_offer()?;
+        let others = offer.ends.iter().copied().filter(|end| !ends::has_same_writer(*end, passed));
+        offer.ends = ends::of_positions(others.chain([self.ledger.chain().clamp(passed)]));
+        Some(offer)
     }
 
     /// The last position of each tenure, up to the log's end.

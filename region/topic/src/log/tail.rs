@@ -82,6 +82,9 @@ pub(crate) struct PendingCut {
     pub last: Position,
     /// The primary's tenure. An entry of it, or of a later one, was added after the cut.
     pub tenure: Tenure,
+    /// See [`managed::Cut::divided_bytes`].
+    #[serde(default)]
+    pub divided_bytes: Option<u64>,
 }
 
 /// The state of the set.
@@ -182,6 +185,7 @@ impl TopicLog {
 
     /// Makes the log cut itself when it is closed.
     pub(crate) fn cut_at_close(&mut self, last: Position) {
-        self.ledger.cut_at_close(managed::Cut { last, next_index: self.state.next_index });
+        let divided_bytes = self.tail_state().cut.filter(|cut| cut.last == last).and_then(|cut| cut.divided_bytes);
+        self.ledger.cut_at_close(managed::Cut { last, next_index: self.state.next_index, divided_bytes });
     }
 }

@@ -197,7 +197,7 @@ impl Topic {
         self.path.subs = load.subs;
         let sealed = self.sealed_regions(env.core);
         self.resume_from_summary();
-        self.path.replication.links.recover(&mut self.path.log, env.now);
+        self.path.replication.links.recover(&mut self.path.log, env.now, env.core);
         if load.options != self.path.log.settings().subscription_options() {
             self.path.subs.apply_subscription_options(&mut self.path.log, env);
         }

@@ -50,6 +50,9 @@ impl Topic {
         if !is_of_primary || env.core.region_number(from) != Some(role.primary) {
             return Ok(());
         }
+        if log.tail_state().cut.is_none() && log.has_handed_over_more(offer, env.core) {
+            return Ok(()); // The link's watermark shows the primary that it runs on old disks.
+        }
         let is_needed = Rejoin::is_needed(offer, log);
         if is_needed && !self.account.has_counted_entries() {
             self.account.request_flush();

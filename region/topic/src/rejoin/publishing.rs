@@ -326,7 +326,7 @@ fn is_shown_in_place(entry: &TailEntry, log: &TopicLog) -> bool {
     let has_end = |end: Position| has_same_writer(end, entry.message_end) && entry.message_end <= end;
     // A link between replicas has left out the entries that were kept from its region.
     let was_received = entry.hold != Some(HoldReason::Restricted) && log.had_received(position);
-    was_received || log.tenure_ends().into_iter().any(has_end)
+    was_received || (log.tenure_ends().into_iter().any(has_end) && !log.passes_over(entry.message_end))
 }
 
 /// With the mark of a late message, unless it has that or cannot get it.

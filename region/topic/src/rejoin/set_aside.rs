@@ -97,13 +97,16 @@ pub(super) struct SetAside {
     /// The last chunk of each message. A tail with chunks is scanned twice, so that the earlier ones can name it.
     last_chunks: BTreeMap<Bytes, Position>,
     is_second_scan: bool,
+    /// See [`managed::Cut::divided_bytes`].
+    divided_bytes: u64,
     writer: SetWriter,
 }
 
 impl SetAside {
     pub(super) fn new(plan: Plan, log: &TopicLog) -> Self {
-        let start = plan.cut.into_iter().chain(plan.window).min().filter(|_| has_tail(log.name()));
-        let read = start.unwrap_or(Position::LATEST);
+        // A log without a tail is read only for the size of the ledger that the cut divides.
+        let cut = plan.cut.filter(|cut| has_tail(log.name()) || log.chain().contains(*cut));
+        let read = cut.into_iter().chain(plan.window).min().unwrap_or(Position::LATEST);
         Self {
             plan,
             stage: Stage::Idle,
@@ -113,6 +116,7 @@ impl SetAside {
             divided: BTreeSet::new(),
             last_chunks: BTreeMap::new(),
             is_second_scan: false,
+            divided_bytes: 0,
             writer: SetWriter::new(SetName::Tail),
         }
     }
@@ -180,6 +184,13 @@ impl SetAside {
         self.stage = Stage::Idle;
         self.read = entries.last().map_or(Position::LATEST, |last| last.position);
         env.out.work.add(entries.len() as u64);
+        let has_passed_divided_ledger = self.measure_divided_ledger(&entries, log);
+        if !has_tail(log.name()) {
+            if has_passed_divided_ledger {
+                self.read = Position::LATEST;
+            }
+            return;
+        }
         // An entry without a head marks the end of the compacted values.
         for entry in entries.into_iter().filter(|entry| !entry.data.head.is_empty()) {
             let position = entry.position;
@@ -193,6 +204,15 @@ impl SetAside {
             }
             self.previous = position;
         }
+    }
+
+    /// Returns whether these entries reach beyond that ledger.
+    fn measure_divided_ledger(&mut self, entries: &[Entry], log: &TopicLog) -> bool {
+        let Some(cut) = self.plan.cut.filter(|_| !self.is_second_scan) else { return true };
+        let end = log.ledger().store().record().next_ledger_start(cut).unwrap_or(Position::LATEST);
+        let removed = entries.iter().filter(|entry| cut < entry.position && entry.position < end);
+        self.divided_bytes += removed.map(|entry| entry.data.len() as u64).sum::<u64>();
+        self.read >= end
     }
 
     fn select(&mut self, Entry { position, data }: Entry, is_after_cut: bool, log: &TopicLog) -> Option<TailEntry> {
@@ -268,10 +288,9 @@ impl SetAside {
         // Values that only the tail has superseded would be missing, so such a log is copied again.
         let changed_up_to = log.chain().dropped_up_to().max(log.compacted().horizon().unwrap_or(Position::EARLIEST));
         let tenure = log.copy_role().map(|role| role.tenure).unwrap_or_default();
-        let cut = self
-            .plan
-            .cut
-            .map(|last| PendingCut { last: if changed_up_to > last { Position::EARLIEST } else { last }, tenure });
+        let last = self.plan.cut.map(|last| if changed_up_to > last { Position::EARLIEST } else { last });
+        let divided_bytes = Some(self.divided_bytes).filter(|bytes| *bytes > 0);
+        let cut = last.map(|last| PendingCut { last, tenure, divided_bytes });
 
         let before = log.tail_state();
         let has_unsent = before.has_unsent || !new.is_empty();

@@ -176,7 +176,7 @@ pub struct Links {
 
 impl Links {
     /// Registers the link cursors that the log has. An exact copy deletes those that it had as the primary.
-    pub(crate) fn recover(&mut self, log: &mut TopicLog, now: Now) {
+    pub(crate) fn recover(&mut self, log: &mut TopicLog, now: Now, core: &BrokerContext) {
         self.presence = Presence::of_new_load(log, now);
         let of_link = |(id, cursor): (CursorId, &Cursor)| {
             Some((RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok()?, id))
@@ -185,6 +185,9 @@ impl Links {
             // What a replica has confirmed says nothing about an exact copy, nor the other way round. A new link replaces that one.
             let is_for_copy = log.ledger().cursor(cursor).is_some_and(|own| own.properties().contains_key(FOR_COPY));
             if log.is_copy_standby() || is_for_copy != log.is_copy_primary() {
+                if is_for_copy {
+                    log.note_handed_over(&region, cursor, now, core);
+                }
                 log.delete_own_cursor(now, cursor);
             } else {
                 let mut link = OutLink::new(cursor, None);

@@ -9,6 +9,7 @@ use crate::record::addresses::Addresses;
 use crate::record::attached::SetName;
 use crate::record::{LedgerRecord, ManagedRecord};
 use base::Position;
+use crypt::TAG_BYTES;
 use meta_api::Write;
 
 /// Stored ledgers that one metadata transaction removes.
@@ -21,9 +22,16 @@ pub struct Cut {
     pub last: Position,
     /// The message index that an emptied log continues at.
     pub next_index: u64,
+    /// The plaintext bytes after `last` in the stored ledger that has it. If the owner has not read them, the average size counts.
+    pub divided_bytes: Option<u64>,
 }
 
 impl ManagedRecord {
+    /// The first position of the stored ledger that follows the one with this position.
+    pub fn next_ledger_start(&self, position: Position) -> Option<Position> {
+        self.all_ledgers().map(LedgerRecord::first_position).find(|first| *first > position)
+    }
+
     /// Whether [`Self::cut`] has a step left. All ledgers must be closed.
     pub(crate) fn needs_cut(&self, cut: Cut) -> bool {
         self.last_position().max(self.freed) > cut.last
@@ -66,7 +74,7 @@ impl ManagedRecord {
 
         match self.ledgers.last() {
             Some(newest) if newest.first_position() > last => (),
-            Some(newest) if newest.last_position() > last => self.shorten_newest(last),
+            Some(newest) if newest.last_position() > last => self.shorten_newest(last, cut.divided_bytes),
             None if last == Position::EARLIEST => {
                 self.addresses = Some(Box::new(Addresses { trimmed: self.trimmed_address() }));
                 self.trimmed = Position::EARLIEST;
@@ -77,12 +85,21 @@ impl ManagedRecord {
         }
     }
 
-    /// Its replicas keep the later entries, which nothing reads. Its size is an estimate.
-    fn shorten_newest(&mut self, last: Position) {
+    /// Its replicas keep the later entries, which nothing reads.
+    fn shorten_newest(&mut self, last: Position, removed_bytes: Option<u64>) {
         let Some(before) = self.ledgers.pop() else { return };
         let entries = before.address_of(last).entry.count();
-        let share = u128::from(before.bytes) * u128::from(entries) / u128::from(before.entries);
-        let shortened = LedgerRecord { entries, bytes: u64::try_from(share).unwrap_or(before.bytes), ..before.clone() };
+        let bytes = match removed_bytes {
+            Some(plain) => {
+                let tags = before.key.map_or(0, |_| (before.entries - entries) * TAG_BYTES as u64);
+                before.bytes.saturating_sub(plain + tags)
+            }
+            None => {
+                let share = u128::from(before.bytes) * u128::from(entries) / u128::from(before.entries);
+                u64::try_from(share).unwrap_or(before.bytes)
+            }
+        };
+        let shortened = LedgerRecord { entries, bytes, ..before.clone() };
         self.marks.iter_mut().for_each(|marks| marks.offloaded.resize(&before, shortened.plain_bytes()));
         self.ledgers.push(shortened);
     }

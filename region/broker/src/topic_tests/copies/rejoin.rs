@@ -310,3 +310,32 @@ fn a_termination_that_the_failover_has_lost_is_undone() {
     reconnect(&mut regions);
     assert!(!log(&regions, EAST).is_terminated_durably());
 }
+
+#[test]
+fn the_target_of_a_switchover_stops_if_it_returns_on_disks_from_before_it() {
+    let mut regions = retaining();
+    regions.publish(EAST, &["a"]);
+    let old = (regions.brokers[WEST].meta.clone(), regions.brokers[WEST].storage.clone());
+    regions.publish(EAST, &["b"]);
+    switch_over(&mut regions, EAST);
+    let kept = positions(&regions, EAST);
+
+    regions.cut();
+    (regions.brokers[WEST].meta, regions.brokers[WEST].storage) = old;
+    regions.brokers[WEST].restart();
+    regions.brokers[EAST].restart();
+    regions.connect();
+    run(&mut regions, 8);
+    assert!(regions.brokers[WEST].broker.core().emptied.contains(&super::namespace()));
+    assert_eq!(positions(&regions, EAST), kept);
+    assert!(!has_set(&regions));
+}
+
+#[test]
+fn a_cut_leaves_the_exact_size_of_its_ledger() {
+    let mut regions = retaining();
+    regions.publish(EAST, &[&"a".repeat(5_000)]);
+    lose(&mut regions, &["x", "y"]);
+    reconnect(&mut regions);
+    assert_eq!(log(&regions, EAST).chain().bytes(), log(&regions, WEST).chain().bytes());
+}

@@ -47,7 +47,13 @@ impl OutLink {
 impl Links {
     /// Whether the log may grow to this offset now (I1). If not, the caller must ask again soon.
     pub(crate) fn admit_offsets(&mut self, end: u64, log: &TopicLog, env: &mut TopicEnv<'_>) -> bool {
-        if end <= ELECTION_GAP || !log.is_copy_primary() {
+        if !log.is_copy_primary() {
+            return true;
+        }
+        if self.awaits_comparison(log, env) {
+            return false;
+        }
+        if end <= ELECTION_GAP {
             return true;
         }
         let now = env.now.mono;

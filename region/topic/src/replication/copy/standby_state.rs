@@ -22,6 +22,10 @@ pub(crate) struct StandbyState {
     pub(crate) trimming: Option<(Position, Mono)>,
     /// While publishes wait for it: when its bar is requested.
     pub(super) bar_at: Option<Mono>,
+    /// After a start of the node, publishes wait until this time for its link to show that it is not ahead.
+    pub(crate) compare_until: Option<Mono>,
+    /// Its last entry, while the primary's log passes over that (`TopicLog::passes_over`).
+    pub(crate) passed_over: Option<Position>,
 }
 
 impl Default for StandbyState {
@@ -34,6 +38,8 @@ impl Default for StandbyState {
             is_given_up: false,
             trimming: None,
             bar_at: None,
+            compare_until: None,
+            passed_over: None,
         }
     }
 }

@@ -207,7 +207,7 @@ fn a_random_copy_reads_as_its_source_through_takeovers_pages_keys_and_the_object
 }
 
 fn cut(t: &mut TestLog, last: Position) {
-    t.log.cut_at_close(crate::Cut { last, next_index: 9 });
+    t.log.cut_at_close(crate::Cut { last, next_index: 9, divided_bytes: None });
     t.log.close(t.now, &mut t.fx);
     assert!(t.take().iter().any(|event| matches!(event, ManagedEvent::Closed)));
     t.reopen();
