@@ -271,6 +271,22 @@ fn a_failover_reuses_no_id_and_no_offset_of_the_lost_entries() {
 }
 
 #[test]
+fn the_lag_of_a_subscription_leaves_out_the_gap_of_a_failover() {
+    let mut regions = retaining();
+    regions.brokers[EAST].connect(2);
+    regions.brokers[EAST].subscribe(2, earliest(2, SubType::Shared));
+    regions.publish(EAST, &["a"]);
+    run(&mut regions, 2);
+    fail_over(&mut regions);
+    regions.publish(WEST, &["b"]);
+
+    regions.brokers[WEST].replies();
+    let replies = regions.brokers[WEST].topic_op(TopicOp::DatedStats(api::stats::BacklogAgeScope::Lag));
+    let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
+    assert_eq!(stats.subscriptions["s"].lag.unwrap().messages, 2);
+}
+
+#[test]
 fn the_offset_of_a_consumer_that_had_read_a_trimmed_log_stays_valid_after_a_failover() {
     let mut regions = copied(|_| ());
     regions.publish(EAST, &["a", "b"]);

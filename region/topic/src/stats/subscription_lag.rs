@@ -7,6 +7,7 @@ use base::{Position, SubscriptionName};
 use entry::EntryView;
 use managed::{Cursor, Entry};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use subscription::Subscription;
 use wire::stored::StoredHead;
 
@@ -65,6 +66,8 @@ pub(super) struct Backlog {
     /// From the first of them to the end of the log.
     whole: Run,
     end_index: u64,
+    /// The indexes that failovers have skipped.
+    gaps: Vec<Range<u64>>,
     first_due: Option<Position>,
     /// Without acknowledged entries, except that one at the end of the log has those beyond [`HOLES_MAX`].
     runs: Vec<Run>,
@@ -95,7 +98,8 @@ impl Backlog {
         *holes_left -= partial.len();
         let is_waiting = sub.delayed(log.ledger(), log.delays()) > 0;
         let first_due = if is_waiting { first_due(cursor, log) } else { Some(whole.first) };
-        Self { name: sub.name().clone(), whole, end_index: log.state().next_index, first_due, runs, partial }
+        let gaps = subscription::log_start::gaps(log.ledger()).collect();
+        Self { name: sub.name().clone(), whole, end_index: log.state().next_index, gaps, first_due, runs, partial }
     }
 
     pub(super) fn first(&self) -> Position {
@@ -112,7 +116,10 @@ impl Backlog {
 
     fn messages(&self, run: Run, read: &Summaries) -> Option<u64> {
         let end = |last| read.get(&last).map(|last| last.first_index + u64::from(last.messages));
-        Some(run.last.map_or(Some(self.end_index), end)?.saturating_sub(read.get(&run.first)?.first_index))
+        let end = run.last.map_or(Some(self.end_index), end)?;
+        let start = read.get(&run.first)?.first_index;
+        let skipped: u64 = self.gaps.iter().map(|gap| gap.end.min(end).saturating_sub(gap.start.max(start))).sum();
+        Some(end.saturating_sub(start).saturating_sub(skipped))
     }
 
     /// The messages of `unacked` entries within a run, besides the first of each.
