@@ -40,7 +40,7 @@ const DEFAULTS: [&str; 5] = [
 pub(super) struct Region {
     pub(super) name: String,
     pub(super) api: Api,
-    /// Without retries, for data whose absence only causes a note.
+    /// Retries only at a rate limit. For data whose absence only causes a note.
     pub(super) api_once: Api,
     /// Topics copied concurrently.
     pub(super) jobs: usize,
@@ -59,6 +59,7 @@ impl Region {
         let admin_port = ServiceUrl::of_admin_port(&access.web);
         let caller = access.caller.clone().with_timeout(RETRY_TIMEOUT / 2);
         let api_once = Api::new(HttpClient::new(access.web.clone(), access.caller.clone()));
+        let api_once = api_once.with_throttle_retries(RETRY_TIMEOUT);
         let api = Api::new(HttpClient::new(access.web, access.caller));
         let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
         let scope = tenant.map(|tenant| format!("/{}", encode(tenant.as_str()))).unwrap_or_default();

@@ -57,6 +57,8 @@ def back_up(source, _target):
         with mqtt(source, SOURCE, "sender", SessionExpiryInterval=3600) as sender:
             sender.publish("to/d1", b"recent", qos=2)
         operator(source).backup("--tenant", "acme")
+        # The AMQP definitions are read last, when the quota is used up.
+        source.http("POST", "/admin/v2/tenants/acme", {"allowedClusters": [source.name], "adminRoles": ["boss"], "adminRate": 10})
         boss = operator(source, "boss")
         said = boss.refused(f"retained messages of {SOURCE} are left out", "backup", "--tenant", "acme", "--fail-on-missing")
     assert "AMQP" not in said, said

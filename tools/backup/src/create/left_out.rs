@@ -76,20 +76,29 @@ impl BackupJob<'_> {
         let mut missing = Vec::new();
         for omission in denied {
             let state = omission.topic.as_ref().filter(|topic| system_topics::is_amqp_state(topic));
-            if let Some(state) = state.filter(|state| contents.settings.namespaces.contains_key(state.namespace()))
-                && let namespace = state.namespace()
-                && let Ok((definitions, others)) = setup::read_amqp(&self.region.api_once, &namespace.to_string()).await
-                && !definitions.is_null()
-            {
-                contents.amqp.insert(namespace.clone(), definitions);
-                let text = format!(
-                    "the JMS subscriptions and server-named AMQP queues of {namespace} ({}) are left out: only a super \
-                     user can back them up",
-                    others.len()
-                );
-                missing.extend((!others.is_empty()).then(|| Omission::of(state, text)));
-            } else {
+            let Some(state) = state.filter(|state| contents.settings.namespaces.contains_key(state.namespace())) else {
                 missing.push(omission);
+                continue;
+            };
+            let namespace = state.namespace();
+            match setup::read_amqp(&self.region.api_once, &namespace.to_string()).await {
+                Ok((definitions, _)) if definitions.is_null() => missing.push(omission),
+                Ok((definitions, others)) => {
+                    contents.amqp.insert(namespace.clone(), definitions);
+                    let text = format!(
+                        "the JMS subscriptions and server-named AMQP queues of {namespace} ({}) are left out: only a super \
+                         user can back them up",
+                        others.len()
+                    );
+                    missing.extend((!others.is_empty()).then(|| Omission::of(state, text)));
+                }
+                Err(failure) => {
+                    let reason = failure.reason();
+                    let text = format!(
+                        "the AMQP exchanges, bindings and queue declarations of {namespace} are left out: {reason}"
+                    );
+                    missing.push(Omission::of(state, text));
+                }
             }
         }
         missing
