@@ -153,6 +153,7 @@ impl Namespace {
         let sessions = self.sessions.bytes() + self.subscriptions.bytes() + self.groups.len() * GROUP_BYTES;
         let queues =
             self.queues.holders.memory_bytes() + self.queues.len() * ENTRY_BYTES + self.receipts.memory_bytes();
+        let queues = queues + self.queues.reserved_bytes;
         let pages = self.queues.pages.memory_bytes() + self.page_reads.bytes();
         let buffers = self.connections.buffer_bytes() + self.log.inbox_bytes + self.system.queue_bytes;
         let shards = self.peers.memory_bytes() + self.lender.memory_bytes() + self.borrower.memory_bytes();

@@ -73,6 +73,8 @@ pub(crate) struct Body {
     /// The entry whose holder is charged for it.
     charged_entry: Option<u64>,
     is_stored: bool,
+    /// It counts in [`Queues::reserved_bytes`].
+    is_reserved: bool,
     /// It was read from a page, and a page is still charged for it. So it is not charged again when it is paged out.
     is_copy: bool,
 }
@@ -87,12 +89,18 @@ impl Body {
             entries: BTreeSet::new(),
             charged_entry: None,
             is_stored: false,
+            is_reserved: false,
             is_copy: false,
         })
     }
 
     fn bytes(&self) -> usize {
         OVERHEAD_BYTES + self.publication.size()
+    }
+
+    /// Returns the bytes that were reserved for its row.
+    fn end_reservation(&mut self) -> usize {
+        if std::mem::take(&mut self.is_reserved) { self.bytes() } else { 0 }
     }
 
     /// Writes its row, unless that exists.
@@ -110,6 +118,8 @@ pub(crate) struct Queues {
     pub(crate) pages: Pages,
     entries: BTreeMap<u64, Entry>,
     bodies: FixedMap<u64, Box<Body>>,
+    /// The rows that the next checkpoint would add for bodies. They are charged in advance, because a checkpoint cannot be refused.
+    pub(crate) reserved_bytes: usize,
     retained_bodies: BTreeMap<Revision, u64>,
     /// Unix milliseconds, and entries.
     by_expiry: BTreeSet<(u64, u64)>,
@@ -212,7 +222,8 @@ impl Queues {
         let hash_map::Entry::Occupied(mut body) = self.bodies.entry(id) else { return };
         body.get_mut().references -= 1;
         if body.get().references == 0 {
-            let body = body.remove();
+            let mut body = body.remove();
+            self.reserved_bytes -= body.end_reservation();
             if let Some(revision) = &body.revision {
                 self.retained_bodies.remove(revision);
             }
@@ -276,6 +287,10 @@ impl Queues {
         let Some(body) = self.bodies.get_mut(&entry.body) else { return };
         body.references += 1;
         body.entries.insert(id);
+        if entry.is_durable && !body.is_stored && !body.is_reserved {
+            body.is_reserved = true;
+            self.reserved_bytes += body.bytes();
+        }
         self.holders.add_entry(entry.holder, id, is_taken, entry.bytes() + body.bytes());
         let is_charged = *body.charged_entry.get_or_insert(id) == id;
         self.holders.charge(entry.holder, entry.bytes() + if is_charged { body.bytes() } else { 0 });
@@ -479,6 +494,7 @@ impl Queues {
             if entry.is_durable
                 && let Some(body) = self.bodies.get_mut(&entry.body)
             {
+                self.reserved_bytes -= body.end_reservation();
                 body.store(entry.body, budget, env);
                 budget.spend_on_bytes(rows::put(&Table::Entries.key(*id), entry, env));
             }

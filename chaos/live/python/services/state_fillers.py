@@ -88,9 +88,6 @@ def mqtt_queues(namespace: Namespace) -> Iterator[None]:
     with namespace.mqtt() as client:
         while True:
             check_mqtt(client.publish("queued", bytes(100_000)))
-            # UNSUBACK follows a checkpoint, which stores the message. Until then, only one of its two copies is charged.
-            _, packet_id = stalled.paho.unsubscribe("unused")
-            stalled.wait(packet_id)
             yield
 
 

@@ -289,6 +289,7 @@ impl Queues {
             let body = self.bodies.entry(entry.body).or_insert_with(|| Body::new(publication.clone()));
             body.is_copy = !has_original && (is_page_in_use || content.copies.contains(&paged.body));
             body.publish_time_ms = *publish_time_ms;
+            self.reserved_bytes -= body.end_reservation();
             body.store(entry.body, budget, env);
             self.holders.count_loaded(holder, entry.bytes() + body.bytes());
             puts.push((Table::Entries.key(entry_id), rows::encode(&entry)));
