@@ -6,7 +6,7 @@
 use crate::queues::api::QueueId;
 use crate::queues::definition::Location;
 use crate::queues::error::Error;
-use crate::queues::limits::{PUBLISH_WAIT, STEP_MESSAGES, TOMBSTONES_MAX};
+use crate::queues::limits::{PUBLISH_WAIT, STEP_MESSAGES};
 use crate::queues::names;
 use crate::queues::queue::Queue;
 use crate::queues::schedule::Schedule;
@@ -92,7 +92,6 @@ pub(crate) struct Cleanup {
     /// The tasks that [`DELETIONS_MAX`] holds back.
     waiting: BTreeSet<QueueId>,
     retries: Timers<QueueId>,
-    pub tombstones: usize,
 }
 
 pub(crate) fn has_tombstone(topic: &str, env: &dyn Env) -> bool {
@@ -253,13 +252,6 @@ impl Cleanup {
         self.by_location.remove(&remains.location);
         store.remove(store::CLEANUP, remains.row());
         if may_topic_exist && remains.can_be_redeclared() {
-            match env.rows(&[store::TOMBSTONE], &[store::TOMBSTONE]).next() {
-                _ if has_tombstone(&remains.location.topic, env) => (),
-                Some((evicted, _)) if self.tombstones >= TOMBSTONES_MAX => {
-                    store.remove(store::TOMBSTONE, &evicted[1..])
-                }
-                _ => self.tombstones += 1,
-            }
             let state_id = env.metadata().state_id;
             let tombstone = topic_id.map(|topic_id| Tombstone { region: env.region().to_owned(), topic_id, state_id });
             store.put(store::TOMBSTONE, &remains.location.topic, &tombstone);

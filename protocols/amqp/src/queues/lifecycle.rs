@@ -83,7 +83,6 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], memo: &mut Memo, env: &
                 true,
             );
         }
-        (&store::TOMBSTONE, _) => parts.cleanup.tombstones += 1,
         (&DELIVERY_COUNT, _) => parts.cache.delivery_counts.rows += 1,
         _ => (),
     }
@@ -155,7 +154,6 @@ pub(crate) fn on_subscribed(parts: &mut Parts, reader: ConsumerId, env: &mut dyn
             let remedy = "if the topic was recreated since, reset the cursor of 'amqp'";
             parts.warnings.log(format!("queue '{}' {cause}; {remedy}", queue.name()), env);
         }
-        parts.cleanup.tombstones -= 1;
         parts.store.remove(store::TOMBSTONE, topic);
         parts.store.commit(env);
     }

@@ -16,7 +16,6 @@ pub const LIST_LIMITS: [(&str, ObjectLimit); 4] = [
     ("bindings", ObjectLimit::AmqpBindings),
     ("policies", ObjectLimit::AmqpPolicies),
 ];
-pub(crate) const TOMBSTONES_MAX: usize = 100_000;
 pub(crate) const CONSUMERS_PER_CLIENT_MAX: usize = 20_000;
 /// For a tenant that is out of memory.
 pub(crate) const CONSUMERS_PER_CLIENT_MIN: usize = 100;

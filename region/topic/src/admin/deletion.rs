@@ -132,9 +132,14 @@ impl Admin {
     ) {
         let log = &mut path.log;
         let links = &mut path.replication.links;
-        let text =
-            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name());
-        env.out.alarm(text);
+        let name = log.name();
+        if tenancy::is_temporary_topic(name) || env.core.directory.is_retired_topic(name) {
+            env.debug(name, format_args!("the topic of a deleted queue is deleted"));
+        } else {
+            env.out.alarm(format!(
+                "topic {name} is deleted: it was inactive for the time set in its inactiveTopicPolicies"
+            ));
+        }
         links.stop("the topic is deleted", env.out);
         self.pending.or_default().inactive = Some(extra_writes);
         account.delete_when_counted(log, env);
