@@ -446,9 +446,21 @@ impl BacklogGuard {
         let policies = &log.settings().policies;
         let bytes = if self.has_delayed(log) { delayed::backlog_bytes(log, subs) } else { subs.backlog_bytes(log) };
         let bytes = bytes.max(group_hold::mark(log).map_or(0, |mark| log.chain().bytes_after(mark)));
-        let backlog = Backlog { bytes, oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
-        tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
+        let is_unread =
+            policies.backlog_by_age.limit_s.is_some() && self.state.oldest.is_none() && !self.has_delayed(log);
+        let oldest_age_s =
+            if is_unread { least_age_s(log, subs, env.now.wall_ms) } else { self.oldest_age_s(env.now.wall_ms) };
+        tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, Backlog { bytes, oldest_age_s })
     }
+}
+
+/// The time since the ledger with the oldest unacknowledged entry was closed. A topic that was loaded for a producer has not read that
+/// entry yet.
+fn least_age_s(log: &TopicLog, subs: &Subscriptions, wall_ms: u64) -> u64 {
+    let chain = log.chain();
+    let oldest = backlog_start(log, subs).map(|start| chain.next(start)).filter(|oldest| chain.contains(*oldest));
+    let closed_ms = oldest.and_then(|oldest| chain.ledgers_from(oldest.ledger).next()?.closed_ms);
+    closed_ms.map_or(0, |closed_ms| wall_ms.saturating_sub(closed_ms) / 1000)
 }
 
 /// The position after which the backlog begins; `None` without a subscription or group.

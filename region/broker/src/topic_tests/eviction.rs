@@ -155,6 +155,19 @@ fn metrics_lags_and_offsets_need_no_load_even_after_a_restart() {
 }
 
 #[test]
+fn a_backlog_that_has_become_too_old_while_it_was_evicted_refuses_the_first_producer() {
+    let policy = tenancy::BacklogPolicy::ProducerException;
+    let quota = tenancy::BacklogQuota { limit_bytes: None, limit_s: Some(30), policy };
+    let mut broker =
+        evicted(2, |policies| _ = policies.backlog_quotas.insert(tenancy::BacklogQuotaType::MessageAge, quota));
+    broker.advance(MINUTE);
+    assert!(is_evicted(&broker));
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    assert_eq!(broker.error_line(1, &[TOPIC]), "error 1 ProducerBlockedQuotaExceededException");
+}
+
+#[test]
 fn a_consumer_continues_where_it_was() {
     let mut broker = evicted(2, |_| ());
     broker.connect(2);
