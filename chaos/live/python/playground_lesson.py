@@ -52,7 +52,7 @@ _, first, _, taken, rest, _, back = said
 read = (first + rest).split("\n")
 payments = [line for line in read if line.startswith("payment ")]
 assert len(payments) == 5 and len(set(payments)) == 5, read
-assert "moved" in taken and "There has been no contact with region east since" in taken, taken
+assert "moved" in taken and "No message has arrived from region east since" in taken, taken
 assert "moved" in back and "the same in all regions" in back, back
 print(f"lost and back in {time.monotonic() - began:.0f} s")
 playground.terminate()

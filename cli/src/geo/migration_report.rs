@@ -237,7 +237,7 @@ fn missing_lines(missing: &PossibleLoss) -> Vec<String> {
     let from = &missing.from;
     let mut lines = vec![match missing.since_ms {
         Some(since) => format!(
-            "There has been no contact with region {from} since {}. Messages and acknowledgements that were not replicated by then are missing \
+            "No message has arrived from region {from} since {}. Messages and acknowledgements that were not replicated by then are missing \
              until {from} is back; they are not discarded.",
             format_time(since)
         ),
