@@ -17,9 +17,11 @@ from topic_batches import TopicBatches
 NAMESPACE = "public/many"
 RETENTION = {"retention_policies": {"retentionTimeInMinutes": 7 * 24 * 60, "retentionSizeInMB": -1}}
 SAMPLES = 1_000
+STEP_MEMORY_SECONDS = 120
 GOALS = {
     "peak memory, MiB": "< 1,024",
     "first message of an idle topic, p99, ms": "10 more than the next row",
+    "longest step while topics are created and loaded, ms": "≤ 20",
     "longest step around a scrape, ms": "≤ 20",
     "restart: first receipt, s": "≤ 3",
     "restart: complete backlog, s": "≤ 30",
@@ -50,11 +52,15 @@ def measure_use(region: Region, count: int) -> dict[str, float]:
         # The older half has been evicted.
         numbers = random.Random(1).sample(range(count // 2), SAMPLES)
         idle, loaded = zip(*((send_one(topics, number), send_one(topics, number)) for number in numbers), strict=True)
+    step_in_use_ms = longest_step_ms(region)
+    # The period after which the metric has forgotten those steps, and no wait for a condition.
+    time.sleep(STEP_MEMORY_SECONDS)
     return {
         "topics": count,
         "created per second": count / fill_seconds,
         "first message of an idle topic, p99, ms": p99(idle),
         "first message of a loaded topic, p99, ms": p99(loaded),
+        "longest step while topics are created and loaded, ms": step_in_use_ms,
         "a scrape, s": seconds_of(lambda: scrape(region)),
         "longest step around a scrape, ms": longest_step_ms(region),
         "peak memory, MiB": status_mib(region.process.pid, "VmHWM"),
