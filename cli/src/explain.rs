@@ -132,19 +132,17 @@ fn memory(report: &Value) -> Option<String> {
     Some(format!("  {used} of its {limit} of memory is in use: {}", kinds.collect::<Vec<_>>().join(", ")))
 }
 
-fn throttle(one: &Value) -> [String; 3] {
+fn throttle(one: &Value) -> impl Iterator<Item = String> {
     let verb = if one["active"] == true { "is throttling" } else { "was throttling" };
     let since = template::rfc3339(one["since"].as_u64().unwrap_or(0));
     let longest = one["longestWaitMs"].as_u64().filter(|ms| *ms > 0).map(|ms| format!(", waits of up to {ms} ms"));
-    [
-        format!("  {} of {} {verb}: {}", text(&one["limit"]), text(&one["owner"]), text(&one["value"])),
-        format!(
-            "    since {since}: {}{}",
-            pluralize(one["times"].as_u64().unwrap_or(0), "time"),
-            longest.unwrap_or_default()
-        ),
-        format!("    {}", text(&one["remedy"])),
-    ]
+    let heading = format!("  {} of {} {verb}: {}", text(&one["limit"]), text(&one["owner"]), text(&one["value"]));
+    // An exhausted maximum has no count.
+    let times = one["times"].as_u64().filter(|times| *times > 0);
+    let history =
+        times.map(|times| format!("    since {since}: {}{}", pluralize(times, "time"), longest.unwrap_or_default()));
+    let remedy = format!("    {}", text(&one["remedy"]));
+    [Some(heading), history, Some(remedy)].into_iter().flatten()
 }
 
 fn quota(one: &Value) -> String {

@@ -139,9 +139,10 @@ impl Context {
         self.peer_suffix.as_deref().is_some_and(|suffix| name.ends_with(suffix) && self.is_service_producer(name))
     }
 
-    /// Whether this host applies the storage quota to its messages for a topic. The topic would also refuse deletions.
+    /// Whether this host applies the storage quota to its messages for a topic. The topic would also refuse MQTT's deletions and
+    /// AMQP's dead letters.
     pub(crate) fn checks_storage_quota(&self, topic: &str) -> bool {
-        self.config.kind == service::Kind::Mqtt && topic == service::MQTT_TOPIC
+        self.config.kind == service::Kind::Amqp || topic == service::MQTT_TOPIC
     }
 
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {

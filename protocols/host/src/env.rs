@@ -196,7 +196,10 @@ impl HostEnv {
         sender: Option<ClientId>,
         awaits_fsync: bool,
     ) -> Ticket {
+        // A dead letter or a due message keeps its whole ledger until it has moved, so it must not wait for free space.
+        let is_moved = self.cx.config.kind == service::Kind::Amqp && sender.is_none();
         if self.cx.checks_storage_quota(topic)
+            && !is_moved
             && let Err(error) = self.check_growth(Growth::Stored)
         {
             let ticket = self.topics.next_ticket();

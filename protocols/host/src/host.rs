@@ -302,8 +302,9 @@ impl Host {
         earliest(earliest(own, throttled), self.env.topics.next_deadline())
     }
 
+    /// None while the state loads, because the gauges would read 0.
     pub fn metrics(&self) -> Vec<Metric> {
-        self.service.metrics()
+        if self.phase == Phase::Loading { Vec::new() } else { self.service.metrics() }
     }
 
     fn fail(&mut self, reason: String) {

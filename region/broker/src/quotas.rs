@@ -18,6 +18,7 @@ use tenancy::{DispatchRate, EffectivePolicies, PublishRate, Rate, Resource, Tena
 
 /// Minimum interval between warnings for one quota of one tenant.
 const WARN_EVERY: Duration = Duration::from_secs(600);
+const COUNTED: [Resource; 4] = [Resource::Topics, Resource::Producers, Resource::Consumers, Resource::Connections];
 
 /// What a tenant's quotas and throttles are read from.
 #[derive(Clone, Copy)]
@@ -54,8 +55,33 @@ impl QuotaView<'_> {
         // The shards share the account, and their reports are added up.
         if self.core.options.node.shard_index() == 0 {
             self.add_refusals(now, tenant, &mut all);
+            all.extend(COUNTED.into_iter().filter_map(|what| self.exhausted(now, tenant, info, what)));
         }
         all
+    }
+
+    /// A quota that rejects the next topic, producer, consumer or connection.
+    fn exhausted(&self, now: Now, tenant: &TenantName, info: &TenantInfo, what: Resource) -> Option<ThrottleInfo> {
+        let value = info.limits().of(what).map(u64::from).filter(|value| self.count(tenant, what) >= *value)?;
+        Some(ThrottleInfo {
+            limit: what.setting(),
+            owner: format!("tenant {tenant}"),
+            value: format!("all {value} {what} are in use, and further ones are rejected"),
+            active: true,
+            since: now.wall_ms,
+            times: 0,
+            longest_wait_ms: 0,
+            remedy: format!("a super user raises it: meridian admin tenants update {tenant} --quota {what}=N"),
+        })
+    }
+
+    fn count(&self, tenant: &TenantName, what: Resource) -> u64 {
+        match what {
+            Resource::Topics => self.core.directory.counted_topics_of_tenant(tenant) as u64,
+            Resource::Producers | Resource::Consumers | Resource::Connections => {
+                self.usage.used_by_all(tenant, what).into()
+            }
+        }
     }
 
     fn add_refusals(&self, now: Now, tenant: &TenantName, all: &mut Vec<ThrottleInfo>) {
@@ -106,15 +132,9 @@ impl QuotaView<'_> {
         }
         let stored = self.core.storage_quota(tenant);
         quotas.extend(stored.map(|(value, used)| Quota::new("maxStoredBytes", "bytes", value, used)));
-        for what in [Resource::Topics, Resource::Producers, Resource::Consumers, Resource::Connections] {
+        for what in COUNTED {
             let Some(value) = info.limits().of(what) else { continue };
-            let used = match what {
-                Resource::Topics => self.core.directory.counted_topics_of_tenant(tenant) as u64,
-                Resource::Producers | Resource::Consumers | Resource::Connections => {
-                    self.usage.used_by_all(tenant, what).into()
-                }
-            };
-            quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));
+            quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), self.count(tenant, what)));
         }
         let users = self.core.directory.users().count(tenant);
         let acls = self.core.directory.acls().count(tenant);

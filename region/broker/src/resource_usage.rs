@@ -46,10 +46,10 @@ impl ResourceUsage {
             directory.tenant(tenant).filter(|_| !is_exempt).map(tenancy::TenantInfo::limits).unwrap_or_default();
         let new = || (TenantUsage::new(tenant.clone()), self.accounts.of(tenant).charge(MemoryKind::Clients, 0));
         let (usage, memory) = self.tenants.entry(tenant.clone()).or_insert_with(new);
-        usage.try_take(resource, &limits, self.remote.elsewhere(tenant, resource))?;
+        let taken = usage.try_take(resource, &limits, self.remote.elsewhere(tenant, resource));
         memory.set(handle_bytes(usage));
         self.remote.track(tenant, directory);
-        Ok(())
+        taken
     }
 
     /// Counts a producer, consumer or connection for the topic's tenant.
@@ -69,6 +69,14 @@ impl ResourceUsage {
             Resource::Connections | Resource::Topics => ErrorCode::NotAllowed,
         };
         self.take(directory, topic, resource, is_host).map_err(|limit| (code, limit.to_string()))
+    }
+
+    /// Follows a refusal by [`Self::admit`].
+    pub(crate) fn take_beyond_limit(&mut self, tenant: &TenantName, resource: Resource) {
+        if let Some((usage, memory)) = self.tenants.get_mut(tenant) {
+            usage.take(resource);
+            memory.set(handle_bytes(usage));
+        }
     }
 
     /// The tenants that have something open.

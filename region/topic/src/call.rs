@@ -122,6 +122,10 @@ impl TopicCall {
             Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
             Self::Admin { id, .. } => reply::fail(out, id, code.into(), reason),
             Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
+            // Clients take that error of a listing for a node without groups.
+            Self::Group(call) if call.request.op == api::group::GroupOp::List => {
+                call.fail(api::group::GroupError::Unavailable, out)
+            }
             Self::Group(call) => call.fail(api::group::GroupError::NotCoordinator, out),
             // After any other error the sender repeats the message.
             Self::Txn(message) => {

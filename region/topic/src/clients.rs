@@ -35,12 +35,20 @@ fn is_held_to_storage_quota(log: &TopicLog) -> bool {
         && !tenancy::ServiceTopic::is_internal(log.name())
 }
 
+/// Whether a producer that applies the storage quota itself stays exempt. AMQP's host moves messages beyond the quota, and may copy each
+/// to several queues. Twice the quota has room to move all messages once.
+fn may_exceed_storage_quota(log: &TopicLog, core: &context::BrokerContext) -> bool {
+    let has_room = core.storage_quota(log.name().tenant()).is_none_or(|(most, used)| used / 2 < most);
+    has_room || tenancy::service::is_mqtt_log(log.name())
+}
+
 impl Clients {
     /// Closes the producers because the tenant reached its storage quota. They get the reason when they reconnect.
     pub(crate) fn enforce_storage_quota(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.is_ready() && is_held_to_storage_quota(&path.log) {
             self.takeovers.record_departure();
-            path.publishing.disconnect_producers_unless(|spec| spec.options.checks_storage_quota, env);
+            let may_exceed = may_exceed_storage_quota(&path.log, env.core);
+            path.publishing.disconnect_producers_unless(|spec| may_exceed && spec.options.checks_storage_quota, env);
         }
     }
 

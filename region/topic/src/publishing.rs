@@ -62,7 +62,11 @@ impl Publishing {
     }
 
     /// Like [`Self::disconnect_producers`], except for the active producers that `stays` selects.
-    pub(crate) fn disconnect_producers_unless(&mut self, stays: fn(&ProducerSpec) -> bool, env: &mut TopicEnv<'_>) {
+    pub(crate) fn disconnect_producers_unless(
+        &mut self,
+        stays: impl Fn(&ProducerSpec) -> bool,
+        env: &mut TopicEnv<'_>,
+    ) {
         let leaving = self.producers.iter().filter(|producer| !stays(&producer.spec));
         let keys: Vec<_> = leaving.map(|producer| producer.spec.key).collect();
         for key in keys {

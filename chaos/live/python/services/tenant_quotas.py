@@ -4,7 +4,7 @@ import socket
 import sys
 import time
 
-from pika.exceptions import AMQPConnectionError, ChannelClosedByBroker
+from pika.exceptions import AMQPConnectionError, ChannelClosedByBroker, NackError
 from region import until
 from services.fixtures import Mqtt, Server, amqp_channel, amqp_take, run_checks
 
@@ -60,6 +60,24 @@ def refusals(server):
             assert error.reply_code == 406 and quota in error.reply_text, error
         else:
             raise AssertionError(f"{quota} allowed a second queue")
+
+
+def what_is_in_use_works_after_a_restart_above_the_quotas(server):
+    tenant = Tenant(server, "lowered")
+    channel = tenant.amqp()
+    channel.queue_declare("second", durable=True)
+    for queue in ("q", "second"):
+        channel.basic_publish("", queue, b"before")
+    assert not tenant.mqtt().publish("t").is_failure
+    tenant.limit(maxProducers=1, maxConsumers=1)
+    server.kill()
+    server.start()
+
+    channel = tenant.amqp()
+    for queue in ("q", "second"):
+        channel.basic_publish("", queue, b"after")
+        assert [message[2] for message in amqp_take(channel, queue, 2)] == [b"before", b"after"]
+    assert not tenant.mqtt().publish("t").is_failure
 
 
 def publish_rate(server):
@@ -125,6 +143,27 @@ def a_full_tenant_can_be_drained(server):
     channel.queue_delete("q")
 
 
+def a_dead_letter_moves_at_the_storage_quota(server):
+    tenant = Tenant(server, "rejecting", maxStoredBytes=1_000_000)
+    channel = tenant.amqp()
+    channel.queue_declare("work", durable=True, arguments={"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "q"})
+    channel.basic_publish("", "work", b"rejected")
+    channel.basic_publish("", "work", bytes(1_100_000))
+
+    def is_refused():
+        try:
+            channel.basic_publish("", "work", b"")
+        except NackError:
+            return True
+        return False
+
+    until("the quota applies", is_refused)
+    channel.basic_reject(channel.basic_get("work")[0].delivery_tag, requeue=False)
+    assert amqp_take(channel, "q", 1)[0][2] == b"rejected"
+    channel.queue_purge("work")
+    until("the space is free", lambda: not is_refused())
+
+
 def namespace_deletion(server):
     tenant, path = Tenant(server, "gone"), "/admin/v2/namespaces/gone/iot"
     device, channel = tenant.mqtt("kept", subscribe=True, SessionExpiryInterval=600), tenant.amqp()
@@ -147,4 +186,5 @@ def namespace_deletion(server):
 if __name__ == "__main__":
     node = Server(sys.argv[1])
     checks = [connections, publish_rate, each_delivery_is_billed_and_throttled, a_full_tenant_can_be_drained, namespace_deletion]
+    checks += [a_dead_letter_moves_at_the_storage_quota, what_is_in_use_works_after_a_restart_above_the_quotas]
     run_checks([refusals, will_size, *checks], [node], node)

@@ -16,10 +16,11 @@ use crate::session::handles::Handles;
 use crate::session::table::Session;
 use api::event::ErrorCode;
 use api::io::ConnId;
-use base::TenantName;
+use base::{NamespaceName, TenantName};
+use context::BrokerContext;
 use context::scheduling::SchedulingClass;
 use std::time::Duration;
-use tenancy::Resource;
+use tenancy::{Caller, Object, Operation, Resource};
 
 /// Connections that may be without a tenant at the limit of memory or connections.
 pub(crate) const CONNECTIONS_RESERVED: usize = 100;
@@ -109,9 +110,7 @@ impl SessionEnv<'_> {
         let conns = self.sessions.of_tenant(tenant)?.iter().copied();
         let unused = conns.filter(|conn| self.is_unused(*conn, handles) && !self.is_super_user(*conn));
         if info.is_suspended() {
-            let text =
-                format!("tenant {tenant} is suspended; have a super user run: meridian admin tenants resume {tenant}");
-            return Some((unused.collect(), ErrorCode::Unauthorized, text));
+            return Some((unused.collect(), ErrorCode::Unauthorized, suspension_text(tenant)));
         }
         let quota = info.limits().of(Resource::Connections)?;
         // Only Pulsar's clients keep a connection that the quota has refused, or has never counted.
@@ -131,4 +130,19 @@ impl SessionEnv<'_> {
         let is_idle = |session: &Session| self.now.mono.since(session.last_authorized) >= UNUSED_AFTER;
         self.sessions.get(&conn).is_some_and(is_idle) && !handles.has_any(conn)
     }
+}
+
+fn suspension_text(tenant: &TenantName) -> String {
+    format!("tenant {tenant} is suspended; have a super user run: meridian admin tenants resume {tenant}")
+}
+
+/// The reason to refuse a login that names this namespace, which would otherwise look empty. Only a role with access learns it.
+pub(super) fn suspension(namespace: &NamespaceName, caller: Caller<'_>, core: &BrokerContext) -> Option<String> {
+    let tenant = namespace.tenant();
+    core.directory.tenant(tenant).filter(|info| info.is_suspended())?;
+    let topic = api::group::coordinator_topic(namespace)?;
+    let object = Object::Topic(&topic);
+    let has_access =
+        tenancy::is_permitted(&core.directory, Some(caller), &core.authorization, Operation::Lookup, object);
+    (has_access && !core.authorization.is_super_user(Some(caller))).then(|| suspension_text(tenant))
 }

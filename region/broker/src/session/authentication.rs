@@ -10,6 +10,7 @@ mod relayed;
 mod renewal;
 
 use crate::addresses::is_advertised_as;
+use crate::session::admission::suspension;
 use crate::session::authentication::identity::{ConnIdentity, audit_caller, claimed_caller};
 use crate::session::authentication::issuer_keys::{KeyWaiters, PendingAuth};
 use crate::session::authentication::password_queue::{PasswordQueue, WaitingLogin};
@@ -92,7 +93,10 @@ impl Authentication {
         match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
             AuthOutcome::Authenticated(identity) => {
                 // Only Kafka's connections name a namespace.
-                if credentials.namespace.is_some() {
+                if let Some(namespace) = &credentials.namespace {
+                    if let Some(reason) = suspension(namespace, identity.caller(), env.router.core) {
+                        return env.reject_connection(conn, ErrorCode::Unauthorized, &reason);
+                    }
                     Self::send_lifetime(conn, identity.caller().principal.expires_at_ms, env);
                 }
                 Self::accept_api_client(conn, identity, env);

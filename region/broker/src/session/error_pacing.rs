@@ -99,7 +99,11 @@ impl SessionEnv<'_> {
     pub(crate) fn take_connection(&mut self, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
         if !self.sessions.is_host(conn) && tenancy::FunctionTopic::of(name).is_none() {
             let account = self.router.core.accounts.of(name.tenant());
-            account.check(Growth::Client, self.now.mono).map_err(|text| (api::event::ErrorCode::NotReady, text))?;
+            if let Err(text) = account.check(Growth::Client, self.now.mono) {
+                let text =
+                    format!("{text}. To connect a client for that, first close some of the tenant's other clients");
+                return Err((api::event::ErrorCode::NotReady, text));
+            }
         }
         let is_counted = self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant()));
         if is_counted || self.sessions.is_host(conn) {

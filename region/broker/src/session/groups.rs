@@ -15,6 +15,7 @@ use api::requester::Requester;
 use api::share_group::{ShareOp, ShareReply};
 use base::{SubscriptionName, TopicName};
 use groups::limits::ITEMS_MAX;
+use membership::Owner;
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, OwnedCaller};
 use topic::call::TopicCall;
@@ -33,11 +34,27 @@ pub(crate) fn handle(conn: ConnId, request: GroupRequest, env: &mut SessionEnv<'
             let start = configs.start(env.now.wall_ms);
             respond(requester, Ok(GroupReply::Share(ShareReply::Configs(configs, start))), env.router.out);
         }
+        Ok(topic) if call.request.op == GroupOp::List && is_listed_elsewhere(&topic, env) => {
+            call.fail(GroupError::NotCoordinator, env.router.out);
+        }
         Ok(topic) => {
             let create = CreateTopic::IfAbsent { properties: BTreeMap::new() };
             env.router.call(&topic, create, TopicCall::Group(Box::new(call)));
         }
         Err(error) => call.fail(error, env.router.out),
+    }
+}
+
+/// Whether this shard's part of a listing is empty. If the groups exist and have no owner, it assigns one, and the listing fails.
+fn is_listed_elsewhere(coordinator: &TopicName, env: &mut SessionEnv<'_>) -> bool {
+    match env.router.core.owner_of(coordinator) {
+        Owner::Local { .. } => false,
+        Owner::Remote(_) => true,
+        Owner::Unowned if !env.router.core.directory.has_topic(coordinator) => true,
+        Owner::Unowned => {
+            env.router.load_or_assign(coordinator);
+            false
+        }
     }
 }
 

@@ -124,8 +124,16 @@ impl Services {
         };
         let expires_at_ms = principal.expires_at_ms;
         let session_key = client_id.and_then(|id| takeovers::session_key(host, &info.role, &id));
-        self.count_connection(conn, session_key.as_ref(), &topic, env)
-            .map_err(|(_, reason)| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
+        if let Err((code, reason)) = self.count_connection(conn, session_key.as_ref(), &topic, env) {
+            // AMQP 0-9-1 has one code for a quota and a forbidden virtual host, and its clients do not retry that.
+            let is_overload =
+                code == ErrorCode::NotReady && env.router.core.accounts.of(topic.tenant()).is_restricted();
+            let is_retriable = is_overload && service.kind == Kind::Amqp;
+            return Err(NotHosted::Refused(
+                if is_retriable { Refusal::Unavailable } else { Refusal::QuotaExceeded },
+                reason,
+            ));
+        }
         let client = Client {
             host,
             kind: service.kind,

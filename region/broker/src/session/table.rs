@@ -274,6 +274,9 @@ impl Sessions {
 
     /// Counts a producer or consumer for the tenant of its topic.
     ///
+    /// A host is counted beyond a limit too, and that limit's error is returned as the value. Its queues must keep working after an
+    /// eviction or a restart, so only the topic can decide.
+    ///
     /// # Errors
     /// The exceeded limit.
     pub(crate) fn admit(
@@ -282,15 +285,21 @@ impl Sessions {
         directory: &Directory,
         topic: &TopicName,
         resource: Resource,
-    ) -> Result<(), BrokerError> {
+    ) -> Result<Option<BrokerError>, BrokerError> {
         if !self.has(&conn) {
-            return Ok(());
+            return Ok(None);
         }
-        let is_host = self.is_host(conn);
-        if !is_host {
+        if self.is_host(conn) && topic.is_persistent() {
+            let refusal = self.usage.admit(directory, topic, resource, true).err();
+            if refusal.is_some() {
+                self.usage.take_beyond_limit(topic.tenant(), resource);
+            }
+            return Ok(refusal);
+        }
+        if !self.is_host(conn) {
             self.admit_connection(conn, directory, topic)?;
         }
-        self.usage.admit(directory, topic, resource, is_host)
+        self.usage.admit(directory, topic, resource, false).map(|()| None)
     }
 
     /// Counts a connection at its first use of the topic's tenant.

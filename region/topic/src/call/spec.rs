@@ -32,6 +32,8 @@ pub struct ProducerSpec {
     pub encrypted: bool,
     /// The role that owns its transactions; `None` without authorization.
     pub role: Option<String>,
+    /// The error of an exhausted quota. A service's host gets it only for a topic that has never had a message.
+    pub refusal_if_new: Option<BrokerError>,
 }
 
 impl ProducerSpec {
@@ -78,6 +80,8 @@ pub struct SubscribeSpec {
     pub properties: BTreeMap<String, String>,
     /// Whether acknowledgements are replicated to other regions.
     pub replicated: bool,
+    /// The error of an exhausted quota. A service's host gets it only for a new subscription.
+    pub refusal_if_new: Option<BrokerError>,
 }
 
 pub fn reject_consumer(consumer: &ConsumerSpec, code: ErrorCode, text: &str, out: &mut Outbox) {

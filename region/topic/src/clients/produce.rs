@@ -33,7 +33,7 @@ impl Clients {
         }
         if let Err(text) = env.core.check_storage_quota(path.log.name().tenant())
             && super::is_held_to_storage_quota(&path.log)
-            && !spec.options.checks_storage_quota
+            && !(spec.options.checks_storage_quota && super::may_exceed_storage_quota(&path.log, env.core))
         {
             env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Stored, env.now.mono);
             return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env.out);
@@ -133,6 +133,11 @@ fn check_producer(
 ) -> Result<(), BrokerError> {
     if path.log.terminated().is_some() {
         return Err((ErrorCode::Terminated, format!("topic {} is terminated", path.log.name())));
+    }
+    let has_had_message =
+        path.log.chain().last_stored().max(path.log.chain().dropped_up_to()) > base::Position::EARLIEST;
+    if let Some(refusal) = spec.refusal_if_new.as_ref().filter(|_| !has_had_message) {
+        return Err(refusal.clone());
     }
     spec.check(path.log.name(), &path.log.settings().policies, path.publishing.producers.len())?;
     let dedup = &path.log.state().dedup;

@@ -97,6 +97,9 @@ impl Clients {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
             return;
         }
+        if let Some((code, text)) = &spec.refusal_if_new {
+            return reject_consumer(&spec.consumer, *code, text, env.out);
+        }
         let may_create = !spec.consumer.options.only_existing;
         // MQTT shards wait for each other, so a limit must not admit only some of them.
         let is_shard = may_create && spec.consumer.mqtt_shards().is_some();

@@ -111,6 +111,41 @@ fn i1_a_topic_is_rejected_without_its_master_key_and_intact_when_it_returns() {
 }
 
 #[test]
+fn a_listing_of_groups_fails_while_their_topic_is_locked() {
+    use api::group::{GroupError, GroupOp, GroupRequest, Isolation};
+    use api::io::{BrokerInput, ClientInput, ConnId};
+    use api::request::ClientRequest;
+
+    fn send(fixture: &mut TestBroker, request: ClientRequest) -> api::event::ClientEvent {
+        fixture.handle(BrokerInput::Client(ClientInput::Requests { conn: ConnId(9), requests: vec![request] }));
+        fixture.advance(Duration::from_secs(1));
+        fixture.events.remove(&9).unwrap().pop().unwrap()
+    }
+
+    let (mut fixture, master) = setup(EncryptionScope::OnRequest);
+    rotate(&mut fixture);
+    for (key, expected) in [(1, None), (0, Some(GroupError::Unavailable))] {
+        master.set(key);
+        fixture.restart();
+        let info =
+            api::client::ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
+        fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(9), info }));
+        send(&mut fixture, ClientRequest::Authenticate(Box::default()));
+        let namespace = base::NamespaceName::parse("acme/orders").unwrap();
+        let list = GroupRequest {
+            request_id: 1,
+            namespace,
+            group: String::new(),
+            op: GroupOp::List,
+            isolation: Isolation::None,
+        };
+        let event = send(&mut fixture, ClientRequest::Group(Box::new(list)));
+        let api::event::ClientEvent::Group(response) = event else { panic!("{event:?}") };
+        assert_eq!(response.outcome.err(), expected);
+    }
+}
+
+#[test]
 fn a_deleted_key_ends_its_topics_which_a_new_key_does_not_open_and_which_can_be_deleted() {
     let (mut fixture, _) = setup(EncryptionScope::OnRequest);
     rotate(&mut fixture);

@@ -212,14 +212,14 @@ impl Consumers {
             && ConsumerOptions::decode(&request.metadata).with_compacted;
         let create = env.creation_rule(&name, request.create_topic && env.may_auto_create(conn, &name), check)?;
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
-        let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
+        let mut spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
         if !is_backup {
             if let Some(policies) = env.router.core.directory.effective(&name) {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
                 let rate = if is_host { tenancy::Rate::NONE } else { policies.rates.subscribe };
                 env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, rate)?;
             }
-            env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
+            spec.refusal_if_new = env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
         }
         let key = spec.consumer.key;
         let subscription = spec.name.clone();
@@ -325,7 +325,8 @@ impl Consumers {
             && (service::queue_names::is_temporary_subscription(topic.local(), name.as_str())
                 || (!request.replicated && env.router.core.replicates_all(topic)));
         properties.extend(is_local.then(|| (REPLICATED.to_owned(), "0".to_owned())));
-        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated && !is_local })
+        let replicated = request.replicated && !is_local;
+        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated, refusal_if_new: None })
     }
 
     fn register_consumer(&mut self, key: ConsumerKey, handle: ConsumerHandle) {

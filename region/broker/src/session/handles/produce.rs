@@ -177,8 +177,8 @@ impl Producers {
             env.creation_rule(&name, !is_host && !options.only_existing && env.may_auto_create(conn, &name), check)?;
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
-        let spec = self.producer_spec(conn, request, options, env)?;
-        env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Producers)?;
+        let mut spec = self.producer_spec(conn, request, options, env)?;
+        spec.refusal_if_new = env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Producers)?;
         let key = spec.key;
         let metadata = charge_metadata(&spec.metadata, &name, env);
         let call = TopicCall::Produce(Box::new(spec));
@@ -248,6 +248,7 @@ impl Producers {
             initial_subscription: request.initial_subscription,
             encrypted: request.encrypted,
             role: env.txn_role(conn),
+            refusal_if_new: None,
         })
     }
 

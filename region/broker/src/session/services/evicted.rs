@@ -20,7 +20,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::accounts::{Charge, MemoryKind};
-use tenancy::{BacklogPolicy, BacklogQuota, Resource};
+use tenancy::{BacklogPolicy, BacklogQuota};
 
 /// How long a service has no client before it may be evicted: at first, and at most (I2).
 pub(super) const IDLE_TIME_MIN: Duration = Duration::from_secs(1);
@@ -89,9 +89,6 @@ impl EvictedService {
 /// False if the service's consumers must stay connected, or a policy would change its backlogs.
 pub(super) fn policies_allow_eviction(namespace: &NamespaceName, state: &IdleState, core: &BrokerContext) -> bool {
     let directory = &core.directory;
-    // Other clients would take the places of its consumers.
-    let has_quota =
-        directory.tenant(namespace.tenant()).is_some_and(|info| info.limits().of(Resource::Consumers).is_some());
     let any_topic = TopicName::new(Domain::Persistent, namespace.clone(), "queue").ok();
     let Some(policies) = any_topic.and_then(|topic| directory.effective(&topic)) else { return false };
     let deletes_unused =
@@ -100,7 +97,7 @@ pub(super) fn policies_allow_eviction(namespace: &NamespaceName, state: &IdleSta
         |quota: BacklogQuota| quota.policy == BacklogPolicy::ConsumerBacklogEviction && quota.limit_s.is_some();
     let expires = policies.storage.message_ttl_s.is_some() || evicts(policies.backlog_by_age);
     let has_backlog = state.groups.iter().any(|(lag, _)| *lag > 0);
-    !(has_quota || deletes_unused || directory.has_topic_policies(namespace) || (expires && has_backlog))
+    !(deletes_unused || directory.has_topic_policies(namespace) || (expires && has_backlog))
 }
 
 impl EvictedServices {

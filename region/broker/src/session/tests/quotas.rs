@@ -182,6 +182,16 @@ fn a_dispatch_rate_throttles_only_while_there_is_more_to_send() {
 }
 
 #[test]
+fn an_exhausted_maximum_is_reported_as_a_throttle() {
+    let mut fixture = limited(&json!({ "maxProducers": 2, "maxConsumers": 2 }));
+    assert!(throttling(&fixture).throttles.is_empty());
+    fixture.produce(1, CommandProducer { producer_id: 2, ..CommandProducer::default() });
+    let [throttle] = &throttling(&fixture).throttles[..] else { panic!() };
+    assert_eq!((throttle.limit, throttle.active), ("maxProducers", true));
+    assert!(throttle.remedy.ends_with("--quota producers=N"), "{}", throttle.remedy);
+}
+
+#[test]
 fn the_throttle_history_is_bounded() {
     let mut fixture = limited(&json!({ "producerPublishRate": ten_a_second() }));
     for producer_id in 2..50 {

@@ -27,6 +27,12 @@ fn request(fixture: &mut TestBroker, conn: u64, request: ClientRequest) -> Clien
     fixture.events.remove(&conn).unwrap().pop().unwrap()
 }
 
+fn open(fixture: &mut TestBroker, conn: u64, role: &str) -> Credentials {
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false, listener: None };
+    fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
+    Credentials { method: "token".to_owned(), data: token_of(&claims(role)), ..Default::default() }
+}
+
 /// Returns the host's session.
 fn attach(fixture: &mut TestBroker, conn: u64, role: &str, namespace: &str) -> Result<u64, Refusal> {
     attach_as(fixture, conn, role, namespace, None)
@@ -39,9 +45,7 @@ fn attach_as(
     namespace: &str,
     client_id: Option<&str>,
 ) -> Result<u64, Refusal> {
-    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false, listener: None };
-    fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
-    let credentials = Credentials { method: "token".to_owned(), data: token_of(&claims(role)), ..Default::default() };
+    let credentials = open(fixture, conn, role);
     assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::new(credentials))), ClientEvent::Connected);
     let service = ServiceId { namespace: base::NamespaceName::parse(namespace).unwrap(), kind: Kind::Mqtt };
     let attach = ServiceRequest::Attach {
@@ -94,6 +98,19 @@ fn an_idle_client_is_not_pinged_and_counts_for_its_tenant_until_its_token_expire
     assert_eq!((fixture.events.get(&3), fixture.close_reason(3)), (None, None));
     fixture.advance(3 * SECOND);
     assert!(fixture.close_reason(3).unwrap().contains("expired"));
+}
+
+#[test]
+fn a_login_that_names_a_suspended_namespace_is_refused_with_that_reason() {
+    let mut fixture = TestBroker::with_auth();
+    fixture.put(tenancy::keys::tenant_key(&super::shares::acme()), &serde_json::json!({ "suspended": true }));
+    for (conn, role, is_told) in [(1, "alice", true), (2, "eve", false)] {
+        let namespace = Some(base::NamespaceName::parse("acme/orders").unwrap());
+        let login = Credentials { namespace, ..open(&mut fixture, conn, role) };
+        let event = request(&mut fixture, conn, ClientRequest::Authenticate(Box::new(login)));
+        assert_eq!(event != ClientEvent::Connected, is_told);
+        assert_eq!(fixture.close_reason(conn).is_some_and(|reason| reason.contains("is suspended")), is_told);
+    }
 }
 
 #[test]

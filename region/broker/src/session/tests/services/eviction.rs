@@ -110,11 +110,10 @@ fn a_service_with_work_in_a_moment_keeps_running() {
 }
 
 #[test]
-fn a_service_keeps_running_if_a_policy_or_a_quota_needs_its_consumers() {
-    let changes: [fn(&mut TestBroker); 3] = [
+fn a_service_keeps_running_if_a_policy_needs_its_consumers() {
+    let changes: [fn(&mut TestBroker); 2] = [
         |fixture| fixture.set_policies(|policies| policies.message_ttl_s = Some(60)),
         |fixture| fixture.set_policies(|policies| policies.subscription_expiration_minutes = Some(1)),
-        |fixture| fixture.set_tenant(&TenantInfo { max_consumers: Some(5), ..TenantInfo::default() }),
     ];
     for change in changes {
         let mut fixture = with_host(1 << 20);
