@@ -404,6 +404,12 @@ impl History {
     }
 }
 
+/// Whether a log whose tenures have these ends has had this position.
+pub(crate) fn has_position(ends: &[Position], position: Position) -> bool {
+    let writer = |position: &Position| (position.ledger.tenure(), position.ledger.region());
+    ends.iter().any(|end| writer(end) == writer(&position) && position <= *end)
+}
+
 /// The name of the replicated subscription that moves to another region.
 pub const MOVER: &str = "shared-mover";
 /// The name of the subscription that seeks.

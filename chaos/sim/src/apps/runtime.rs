@@ -454,6 +454,12 @@ impl Runtime {
         self.workloads.iter().all(|app| app.history().is_finished)
     }
 
+    pub(crate) fn record_revived_tail(&self, log: &str) {
+        for app in &self.workloads {
+            app.history().kafka.revived_tails.insert(log.to_owned());
+        }
+    }
+
     pub(crate) fn take_histories(&self) -> Vec<AppHistory> {
         self.workloads.iter().map(|app| app.history.take()).collect()
     }

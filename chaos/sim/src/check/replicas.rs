@@ -1,7 +1,7 @@
 //! Checks for loss, duplicates, order, and equality of the regions' replicas.
 
 use super::{Violation, ViolationKind};
-use crate::history::{AUDIT, Delivered, History, Message, SubKey};
+use crate::history::{AUDIT, Delivered, History, Message, SubKey, has_position};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,8 +46,7 @@ pub(super) fn cut_positions(history: &History, topic: &str) -> BTreeSet<Position
 fn was_lacked_after_failover(history: &History, topic: &str, position: Position) -> bool {
     let last = history.offers.keys().map(|(_, tenure)| *tenure).max().filter(|last| *last > position.ledger.tenure());
     let Some(ends) = last.and_then(|last| history.offers.get(&(topic.to_owned(), last))) else { return false };
-    let writer = |position: &Position| (position.ledger.tenure(), position.ledger.region());
-    !ends.iter().any(|end| writer(end) == writer(&position) && position <= *end)
+    !has_position(ends, position)
 }
 
 fn audits(history: &History) -> impl Iterator<Item = &SubKey> {

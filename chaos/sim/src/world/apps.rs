@@ -46,6 +46,10 @@ impl Apps {
         self.runtime.as_ref().map(|runtime| &runtime.app)
     }
 
+    pub(super) fn record_revived_tail(&self, log: &str) {
+        self.runtime.iter().for_each(|runtime| runtime.record_revived_tail(log));
+    }
+
     /// Moves what the applications have recorded into the run's history.
     pub(super) fn finish(self, history: &mut History) {
         if let Some(runtime) = self.runtime {

@@ -11,8 +11,8 @@
 use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
 use crate::bugs::Bug;
-use crate::history::PrimaryUpdate;
 use crate::history::operations::Action;
+use crate::history::{PrimaryUpdate, has_position};
 use crate::host::{ShardRef, WALL_START_MS};
 use crate::options::NAMESPACE;
 use crate::options::Workload;
@@ -348,9 +348,20 @@ impl World {
         let Output::Region { frame: RegionFrame::Open { topic, copy: Some(offer), .. }, .. } = output else { return };
         let region = &self.regions[self.hosts[by.host].region];
         let failover = region.primary_record().copies.map(|copies| copies.failover);
-        if offer.primary == region.number && failover == Some(offer.tenure) {
-            // A later offer may end a tenure earlier, for a standby that has another history of it.
-            self.history.offers.entry((topic.to_string(), offer.tenure)).or_insert_with(|| offer.ends.clone());
+        let key = (topic.to_string(), offer.tenure);
+        // A later offer may end a tenure earlier, for a standby that has another history of it.
+        if offer.primary != region.number || failover != Some(offer.tenure) || self.history.offers.contains_key(&key) {
+            return;
         }
+
+        let mut earlier =
+            self.history.offers.iter().filter(|((own, tenure), _)| *own == key.0 && *tenure < offer.tenure);
+        let has_revived_tail = earlier.any(|((_, tenure), ends)| {
+            offer.ends.iter().any(|end| end.ledger.tenure() < *tenure && !has_position(ends, *end))
+        });
+        if has_revived_tail {
+            self.apps.record_revived_tail(topic.local());
+        }
+        self.history.offers.insert(key, offer.ends.clone());
     }
 }

@@ -16,7 +16,7 @@ mod transactions;
 pub(crate) use evidence::durable_records;
 
 use crate::check::{PER_CHECK_MAX, Violation, ViolationKind};
-use crate::history::apps::kafka::KafkaHistory;
+use crate::history::apps::kafka::{Fetch, KafkaHistory, Record, RecordNumber};
 use evidence::Evidence;
 
 pub(super) fn check(history: &KafkaHistory, has_failover: bool, moves: Vec<(usize, u64)>, found: &mut Vec<Violation>) {
@@ -47,11 +47,24 @@ pub(super) fn check(history: &KafkaHistory, has_failover: bool, moves: Vec<(usiz
     }
 }
 
+/// Whether a consumer has read past the record in a primary that lacked it, and it has stayed in place. ADR 0065 lists that limit.
+fn was_passed_in_revived_tail(history: &KafkaHistory, number: RecordNumber) -> bool {
+    let Record { partition, stored_at, .. } = &history.records[number];
+    let Some((writer, offset)) = stored_at.filter(|_| !history.revived_tails.is_empty()) else { return false };
+    let log = format!("{}-partition-{}", partition.topic, partition.index);
+    let has_passed =
+        |fetch: &Fetch| fetch.partition == *partition && fetch.trip.region != writer && fetch.offsets.end > offset;
+    history.revived_tails.contains(&log) && history.fetches.iter().chain(&history.uncommitted_fetches).any(has_passed)
+}
+
 /// A durable record that an application has yet to process. The workload does not end while there is one.
 pub(crate) fn unprocessed_record(history: &KafkaHistory) -> Option<String> {
     let durable = durable_records(history, u64::MAX);
     for &number in &durable {
         let record = &history.records[number];
+        if was_passed_in_revived_tail(history, number) {
+            continue;
+        }
         let mut readers = history.readers.iter().filter(|(_, reader)| reader.topics.contains(&record.partition.topic));
         if let Some((name, _)) = readers.find(|(_, reader)| !reader.processed.contains_key(&number)) {
             return Some(format!("{name} has not processed record {number}: {record:?}"));

@@ -223,6 +223,8 @@ pub struct KafkaHistory {
     pub errors: Vec<ErrorResponse>,
     /// The last move of the run, if the workload made it.
     pub failback: Option<Failback>,
+    /// The logs whose former primary was forced to take over again before it had set its tail aside.
+    pub revived_tails: BTreeSet<String>,
     pub is_protected: bool,
     /// The standbys are exact copies.
     pub has_copies: bool,
