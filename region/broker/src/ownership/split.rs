@@ -26,6 +26,8 @@ use topic::call::reply;
 
 /// Maximum attempts of a split that conflicts with changes of the namespace record.
 const TRIES_MAX: u32 = 8;
+/// The topics of a namespace whose hashes decide a split by topic count. Hashes are uniform, so more would only lengthen the step.
+const SAMPLED_TOPICS: usize = 16_384;
 
 /// A split in progress.
 #[derive(Debug)]
@@ -89,7 +91,9 @@ impl Bundles {
                 let few = || rejected(format!("bundle {} has fewer than two topics: nothing to split", bundle.1));
                 let domains = [Domain::Persistent, Domain::NonPersistent];
                 let known = domains.iter().flat_map(|domain| core.directory.iter_topics(&bundle.0, *domain, None));
-                vec![bundle.1.median_of(known.map(|topic| topic_hash(&topic))).ok_or_else(few)?]
+                let sample: Vec<u32> = known.take(SAMPLED_TOPICS).map(|topic| topic_hash(&topic)).collect();
+                let middle = bundle.1.middle().filter(|_| sample.len() == SAMPLED_TOPICS);
+                vec![bundle.1.median_of(sample).or(middle).ok_or_else(few)?]
             }
         };
         policies.bundles.split(bundle.1, &at).map_err(|error| rejected(error.to_string()))?;
