@@ -404,8 +404,15 @@ fn exact_copies_rejoin_after_failovers() {
     // A former primary delivers again what it had acknowledged, and a standby crashes within one of the primary's ledgers.
     let lease_seeds = [66, 213, 124, 260].map(|seed| (Kind::Lease, seed));
     // Each has a tail. The Kafka seeds also have held results, and offsets that the failover loses.
-    let seeds =
-        [(Kind::Protected, 9), (Kind::Protected, 109), (Kind::Lease, 5), (Kind::Lease, 44), (kafka, 4), (kafka, 43)];
+    let seeds = [
+        (Kind::Protected, 9),
+        (Kind::Protected, 109),
+        (Kind::Protected, 467),
+        (Kind::Lease, 5),
+        (Kind::Lease, 44),
+        (kafka, 4),
+        (kafka, 43),
+    ];
     for (kind, seed) in seeds.into_iter().chain([(Kind::Workload(Workload::Mqtt), 19), (kafka, 36)]).chain(lease_seeds)
     {
         let mut options = kind.pinned_options(seed, &pins);

@@ -37,6 +37,8 @@ impl World {
                     && gateways::wrong_gateways(self).is_none()
                     && self.has_removed_lost_region()
                     && self.has_rebuilt_wiped_region()
+                    // A reader that has had a message in a tail may have yet to get it as a late one.
+                    && (!self.history.has_copies || crate::check::regions_agree(&self.history))
             }
             Phase::Moving { since } => self.has_moved(since),
             Phase::ReadBack { .. } => self.has_read_back(),

@@ -133,10 +133,7 @@ impl World {
 
     /// I1. Called when no move is running, and the clients have got everything.
     pub(super) fn has_rebuilt_wiped_region(&mut self) -> bool {
-        let Some(region) = self.operators.wipe.awaited else {
-            // No client is owed the late messages of a lost region, but the readers of all regions must get the same ones.
-            return self.history.returned_at.is_none() || crate::check::regions_agree(&self.history);
-        };
+        let Some(region) = self.operators.wipe.awaited else { return true };
         if self.lost.contains(&region) || self.regions[region].is_emptied() {
             return false;
         }
