@@ -302,7 +302,7 @@ impl Host {
         earliest(earliest(own, throttled), self.env.topics.next_deadline())
     }
 
-    /// None while the state loads, because the gauges would read 0.
+    /// Empty while the state loads, because the gauges would read 0.
     pub fn metrics(&self) -> Vec<Metric> {
         if self.phase == Phase::Loading { Vec::new() } else { self.service.metrics() }
     }

@@ -114,7 +114,8 @@ pub struct RestartedCopies {
 }
 
 impl RestartedCopies {
-    /// By then, the comparison of seals has loaded the topics that differ from a standby's (ADR 0074).
+    /// Usually long enough for the comparison of seals to load a topic that differs from a standby's (ADR 0074). With hundreds of
+    /// thousands of topics, that comparison takes longer.
     const PERIOD: Duration = Duration::from_secs(60);
 
     pub fn add(&mut self, namespace: NamespaceName, now: Mono) {

@@ -122,7 +122,7 @@ impl TopicCall {
             Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
             Self::Admin { id, .. } => reply::fail(out, id, code.into(), reason),
             Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
-            // Clients take that error of a listing for a node without groups.
+            // For a listing, `NotCoordinator` becomes an empty list without an error.
             Self::Group(call) if call.request.op == api::group::GroupOp::List => {
                 call.fail(api::group::GroupError::Unavailable, out)
             }

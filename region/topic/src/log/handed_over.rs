@@ -18,7 +18,7 @@ use wire::region::CopyOffer;
 pub(super) const KEY: &[u8] = b"u";
 
 impl TopicLog {
-    /// Called in a standby before it deletes the cursor of the link that it had to this region as the primary.
+    /// Called in a former primary before it deletes the cursor of its link to `region`.
     pub(crate) fn note_handed_over(&mut self, region: &RegionName, cursor: CursorId, now: Now, core: &BrokerContext) {
         let is_successor = self.copy_role().is_some_and(|role| core.region_number(region) == Some(role.primary));
         let Some(confirmed) = self.ledger.cursor(cursor).map(managed::Cursor::mark_delete) else { return };
@@ -28,7 +28,7 @@ impl TopicLog {
         }
     }
 
-    /// Whether the primary's offer lacks entries that it has confirmed to this region.
+    /// Whether the new primary's offer lacks entries that it confirmed while it was this region's standby.
     pub(crate) fn has_handed_over_more(&self, offer: &CopyOffer, core: &BrokerContext) -> bool {
         let Some(confirmed) = self.decode_record::<Position>(KEY) else { return false };
         let Comparison::Diverged { last_common } = ends::compare(&self.tenure_ends(), offer) else { return false };
