@@ -345,6 +345,8 @@ pub struct History {
     pub usage: Vec<(usize, Usage)>,
     /// Region and topic → trim position at the final usage check; `None` if the run did not get there.
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
+    /// Region → the bytes of the late messages that it holds at the final usage check. No reader gets them, and they are stored.
+    pub held_bytes: BTreeMap<usize, u64>,
     /// The delivered ledgers that are gone, up to the last one of each log that was freed in its middle.
     pub freed: BTreeSet<LedgerId>,
     /// One for each workload.

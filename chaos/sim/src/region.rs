@@ -327,6 +327,13 @@ impl Region {
         })
     }
 
+    /// The size of the tails that its logs have set aside.
+    pub(crate) fn held_bytes(&self) -> u64 {
+        let stored = self.meta.iter_prefix(keys::MANAGED_LEDGERS);
+        let records = stored.filter_map(|(_, found)| managed::ManagedRecord::read(&found.value));
+        records.filter_map(|record| Some(record.attached(managed::SetName::Tail)?.bytes())).sum()
+    }
+
     /// Whether a ledger of `topic` is gone, and is not after the last one that was freed in the middle of the log.
     pub(crate) fn is_freed(&self, topic: &str, ledger: LedgerId) -> bool {
         let stored = TopicName::parse(topic).ok().and_then(|topic| self.meta.get(&keys::managed_ledger_key(&topic)));

@@ -512,6 +512,11 @@ fn the_ledger_that_a_cut_divides_keeps_its_exact_size() {
 }
 
 #[test]
+fn held_late_messages_count_as_stored() {
+    assert_passes(Kind::Protected.options(109).with_wipes().with_eviction(), "protected --wipes --evict");
+}
+
+#[test]
 fn seeds_of_every_kind_pass_and_replay_identically() {
     for kind in Kind::all() {
         let seeds = match kind {

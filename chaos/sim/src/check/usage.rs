@@ -66,11 +66,9 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
             stored.map(|(_, (size, _))| Amount(1, size.1))
         });
         let kept = sum(kept);
-        expect(
-            "stored",
-            usage[Meter::Stored],
-            (kept, Amount(kept.0, kept.1 + kept.0 * HEAD_BYTES_MAX + marks(all).1 - all.1)),
-        );
+        let least = Amount(kept.0, kept.1 + history.held_bytes.get(&region).copied().unwrap_or(0));
+        let most = Amount(kept.0, least.1 + kept.0 * HEAD_BYTES_MAX + marks(all).1 - all.1);
+        expect("stored", usage[Meter::Stored], (least, most));
     }
 }
 

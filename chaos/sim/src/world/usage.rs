@@ -37,6 +37,7 @@ impl World {
         let trimmed =
             regions.flat_map(|(index, region)| region.trimmed().map(move |(topic, end)| ((index, topic), end)));
         self.history.trimmed = Some(trimmed.collect());
+        self.history.held_bytes = self.regions.iter().map(|region| region.held_bytes()).enumerate().collect();
         let mut found = Vec::new();
         check_usage(&self.history, &mut found);
         let is_over = found.is_empty() || self.now - since > COUNTED_WITHIN;
