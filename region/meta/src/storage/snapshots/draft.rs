@@ -17,8 +17,9 @@ use std::sync::Arc;
 
 /// File overhead beside the state, in bytes; enough unless a region has hundreds of members.
 const HEADER_BYTES: u64 = 16 << 10;
-/// A draft is fsynced in steps of this size, because an fsync of the log may have to wait for all that is unwritten.
-const SYNC_BYTES: u64 = 16 << 20;
+/// A draft is fsynced in steps of this size, because an fsync of the log may have to wait for all that is unwritten. That takes
+/// 5 ms at 400 MB/s, and the first message of a topic needs several such fsyncs.
+const SYNC_BYTES: u64 = 2 << 20;
 /// File extensions of local and received drafts. Both may exist at once.
 pub(crate) const DRAFTS: [&str; 2] = ["new", "received"];
 
