@@ -69,6 +69,7 @@ mod requests;
 mod rotation;
 mod routing;
 mod schedule;
+mod startup;
 mod store;
 mod stream_filter;
 mod stream_readers;

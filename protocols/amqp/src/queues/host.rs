@@ -86,6 +86,7 @@ impl VirtualHost {
         if parts.store.is_loaded() {
             parts.policies.advance(&mut parts.exchanges, &mut parts.queues, &mut parts.store, &mut parts.schedule, env);
         }
+        parts.startup.advance(env.now().mono, &parts.queues, &mut parts.schedule);
         parts.cleanup.advance(env);
         publish::retry(parts, env);
         consume::time_out(parts, env);
@@ -119,13 +120,18 @@ impl VirtualHost {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        let Parts { store, notices, channels, schedule, outbox, cleanup, rechecks, .. } = &self.parts;
+        let Parts { store, notices, channels, schedule, outbox, cleanup, rechecks, startup, .. } = &self.parts;
         let has_work = store.has_work() || !notices.is_empty() || channels.has_work() || !rechecks.is_empty();
         if has_work || !self.parts.is_ready() {
             return Some(Mono(0));
         }
-        let deadlines =
-            [schedule.next_deadline(), outbox.next_deadline(), cleanup.next_deadline(), channels.next_deadline()];
+        let deadlines = [
+            schedule.next_deadline(),
+            outbox.next_deadline(),
+            cleanup.next_deadline(),
+            channels.next_deadline(),
+            startup.next_deadline(),
+        ];
         deadlines.into_iter().flatten().min()
     }
 

@@ -68,6 +68,7 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], memo: &mut Memo, env: &
             let queue = parts.queues.insert(serde_json::from_slice(value).ok()?, env.now().mono);
             let id = queue.id;
             parts.schedule.wake(id);
+            parts.startup.add(id);
             if !queue.definition.survives_restart() {
                 delete(parts, id, "at a restart", env);
             } else if let Some(memo) = memo.remove(queue.name()) {
@@ -113,6 +114,7 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
             parts.schedule.wake_at(id, retry_at);
             refuse_waiting(parts, id, &error, env);
         }
+        Phase::Closed if !parts.startup.admits(queue) => (),
         Phase::Closed | Phase::Failed { .. } => match parts.cleanup.is_clear(&queue.definition.location, id) {
             // The end of a cleanup must be durable too, or a restart would repeat it on this queue.
             Ok(true) => {

@@ -11,6 +11,7 @@ use crate::queues::outbox::Outbox;
 use crate::queues::policies::Policies;
 use crate::queues::queue::Queues;
 use crate::queues::schedule::Schedule;
+use crate::queues::startup::Startup;
 use crate::queues::store::Store;
 use crate::queues::stream_readers::StreamReaders;
 use crate::queues::traffic::Traffic;
@@ -39,6 +40,7 @@ pub(crate) struct Parts {
     pub due: DueJobs,
     pub cleanup: Cleanup,
     pub schedule: Schedule,
+    pub startup: Startup,
     pub notices: VecDeque<Notice>,
     pub counters: Counters,
     pub traffic: Traffic,

@@ -2,6 +2,7 @@
 
 use super::fixture::{Fixture, binding, durable, exchange, from, numbered};
 use crate::queues::ErrorKind::NotFound;
+use crate::queues::startup::OPENING_MAX;
 use crate::queues::{ExchangeSpec, Outcome, QueueSpec, Request, Value, store};
 use service::{Change, State};
 
@@ -112,4 +113,23 @@ fn a_message_that_returns_after_a_reset_of_the_cursor_is_flagged_as_redelivered(
     f.fill("q", 1..2);
     assert!(f.get("q", true).unwrap().is_redelivered);
     assert!(!f.get("q", true).unwrap().is_redelivered);
+}
+
+#[test]
+fn a_requested_queue_opens_before_the_others_which_follow_without_a_client() {
+    let mut f = Fixture::new(1);
+    let names: Vec<_> = (0..10 * OPENING_MAX).map(|number| format!("q{number:04}")).collect();
+    for name in &names {
+        f.declare(durable(name, &[]));
+        f.fill(name, 0..1);
+    }
+    f.host.settle();
+    f.crash();
+    assert_eq!(f.count(names.last().unwrap()), Ok(1));
+    let known = |f: &mut Fixture| -> u64 {
+        f.with(|vhost, _, _| names.iter().filter_map(|name| vhost.queue_length(name)).sum())
+    };
+    assert!(known(&mut f) < names.len() as u64 / 2, "startup I1");
+    f.host.settle();
+    assert_eq!(known(&mut f), names.len() as u64);
 }
