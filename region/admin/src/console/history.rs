@@ -11,7 +11,7 @@ use crate::handler::topic::existing;
 use crate::http::response::no_content;
 use crate::metrics::history::{Collection, History, Level, Reading, Series};
 use api::admin_command::{AdminCommand, AdminReply};
-use api::stats::{Counters, TopicMetrics};
+use api::stats::{Counters, MetricsSource, TopicMetrics};
 use base::{NamespaceName, OwnerId, TenantName, TopicName};
 use serde_json::to_vec;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -20,6 +20,8 @@ use tenancy::Directory;
 
 /// Tenants listed before yielding.
 const BATCH_TENANTS: usize = 200;
+/// What an evicted topic or subscription counts towards the interval of the samples. Its settings are resolved for each sample.
+const EVICTED_ITEMS: usize = 3;
 
 pub(crate) fn of_scope(context: &Context<'_>, call: Call) -> Next {
     respond(match Scope::of(context, &call)? {
@@ -86,6 +88,14 @@ pub(crate) fn sample(context: &Context<'_>, history: Arc<History>) -> Next {
     Collector { history, collection }.topics(None)
 }
 
+fn items_of(topic: &TopicMetrics) -> usize {
+    let items = 1 + topic.subscriptions.len() + (topic.producers + topic.consumers()) as usize;
+    match topic.source {
+        MetricsSource::Summary | MetricsSource::Sum { .. } => EVICTED_ITEMS * items,
+        MetricsSource::Loaded => items,
+    }
+}
+
 struct Collector {
     history: Arc<History>,
     collection: Collection,
@@ -95,9 +105,7 @@ impl Collector {
     fn topics(mut self, after: Option<OwnerId>) -> Next {
         Step::command(AdminCommand::TopicMetrics { after }, move |context, reply| {
             let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
-            let items =
-                |topic: &TopicMetrics| 1 + topic.subscriptions.len() + (topic.producers + topic.consumers()) as usize;
-            self.collection.items += list.iter().map(items).sum::<usize>();
+            self.collection.items += list.iter().map(items_of).sum::<usize>();
             let reading = |topic: &TopicMetrics| {
                 let Counters { messages_in, messages_out, bytes_in, bytes_out, .. } = topic.counters;
                 let of_clients = topic.subscriptions.iter().filter(|sub| !sub.is_internal || !topic.is_one_topic());
