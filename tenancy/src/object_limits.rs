@@ -31,6 +31,7 @@ pub enum ObjectLimit {
     MetricSeries,
     MeteredTenants,
     TopicSubscriptions,
+    ShareGroups,
 }
 
 struct Definition {
@@ -44,7 +45,7 @@ const fn define(limit: ObjectLimit, key: &'static str, default: usize, unit: &'s
     Definition { limit, key, default, unit }
 }
 
-const COUNT: usize = 13;
+const COUNT: usize = 14;
 
 /// In the order of [`ObjectLimit`].
 const DEFINITIONS: [Definition; COUNT] = [
@@ -61,6 +62,7 @@ const DEFINITIONS: [Definition; COUNT] = [
     define(ObjectLimit::MetricSeries, "series_per_metric", 1_000, "series per metric"),
     define(ObjectLimit::MeteredTenants, "tenants_in_metrics", 20_000, "tenants with usage metrics"),
     define(ObjectLimit::TopicSubscriptions, "topic_subscriptions", 50_000, "subscriptions per topic"),
+    define(ObjectLimit::ShareGroups, "share_groups", 20_000, "share groups per namespace"),
 ];
 
 impl ObjectLimit {

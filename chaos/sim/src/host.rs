@@ -395,6 +395,7 @@ impl Host {
                 checkpoint_entries: options.checkpoint_entries,
                 index_records: options.index_records,
                 table_bytes_max: options.table_bytes_max,
+                moves_topics_singly: options.evicts,
             }),
             ..BrokerOptions::standard(region.name.clone(), region.number)
         }

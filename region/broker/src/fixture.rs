@@ -100,6 +100,7 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     checkpoint_entries: 1_000,
     index_records: None,
     table_bytes_max: None,
+    moves_topics_singly: false,
 };
 
 /// Options with keep-alive and credential checks effectively disabled.

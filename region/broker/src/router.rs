@@ -59,7 +59,7 @@ impl TopicRouter<'_> {
         act: impl FnOnce(&mut AnyTopic<'_>, &mut TopicEnv<'_>) -> R,
     ) -> Option<R> {
         let (topics, mut env) = self.topics_and_env();
-        topics.touch(slot).map(|mut topic| act(&mut topic, &mut env))
+        topics.touch(slot, &mut env).map(|mut topic| act(&mut topic, &mut env))
     }
 
     /// Like `with_topic`, for operations that need a log; `None` for a non-persistent topic.

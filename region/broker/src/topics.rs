@@ -23,6 +23,7 @@ pub(crate) mod ledger_ids;
 pub(crate) mod links;
 mod mqtt_subscription;
 pub(crate) mod namespace_counters;
+pub(crate) mod primary_changes;
 mod queue_cleanup;
 pub(crate) mod refresh;
 mod reload;
@@ -43,6 +44,7 @@ use crate::topics::idle::{IdleTracker, UnusedSince};
 use crate::topics::ledger_ids::LedgerIds;
 use crate::topics::links::LinkRoutes;
 use crate::topics::namespace_counters::NamespaceCounters;
+use crate::topics::primary_changes::PrimaryChanges;
 use crate::topics::queue_cleanup::AbandonedSubscriptions;
 use crate::topics::refresh::PolicyRefresh;
 use crate::topics::retired::RetiredSubscriptions;
@@ -100,6 +102,7 @@ pub(crate) struct Topics {
     pub(crate) closed_during_read: Option<BTreeSet<TopicName>>,
     pub(crate) abandoned: AbandonedSubscriptions,
     pub(crate) refresh: PolicyRefresh,
+    pub(crate) primary_changes: PrimaryChanges,
     pub(crate) namespace_counters: NamespaceCounters,
     pub(crate) pacer: PagePacer,
     pub(crate) accountant: Accountant,
@@ -133,6 +136,7 @@ impl Topics {
             totals: Totals::default(),
             truncated: BTreeSet::new(),
             refresh: PolicyRefresh::default(),
+            primary_changes: PrimaryChanges::default(),
             idle: IdleTracker::default(),
             eviction: Eviction::default(),
             evicted: EvictedTopics::default(),
@@ -181,7 +185,12 @@ impl Topics {
     }
 
     /// Returns a topic of either kind and marks it for settling.
-    pub(crate) fn touch(&mut self, slot: OwnerId) -> Option<AnyTopic<'_>> {
+    pub(crate) fn touch(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) -> Option<AnyTopic<'_>> {
+        self.apply_primary_change(slot, env);
+        self.mark_touched(slot)
+    }
+
+    fn mark_touched(&mut self, slot: OwnerId) -> Option<AnyTopic<'_>> {
         let topic = match self.by_slot.get_mut(&slot) {
             Some(topic) => AnyTopic::Persistent(topic),
             None => AnyTopic::NonPersistent(self.non_persistent.get_mut(&slot)?),
@@ -215,7 +224,7 @@ impl Topics {
                 self.eviction.record_use(topic);
             }
         }
-        if let Some(mut topic) = self.touch(slot) {
+        if let Some(mut topic) = self.touch(slot, env) {
             topic.handle_call(call, env);
         }
     }
@@ -227,6 +236,7 @@ impl Topics {
         env: &mut TopicEnv<'e>,
         act: impl FnOnce(&mut Topic, &mut TopicEnv<'e>) -> R,
     ) -> Option<R> {
+        self.apply_primary_change(slot, env);
         let topic = self.by_slot.get_mut(&slot)?;
         self.touched.insert(slot);
         Some(act(topic, env))
@@ -273,7 +283,7 @@ impl Topics {
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
                 let slot = OwnerId(owner & !TOPIC_RECORD_BIT);
                 if let Some(response) = self.eviction.pass(slot, id, response)
-                    && let Some(mut topic) = self.touch(slot)
+                    && let Some(mut topic) = self.touch(slot, env)
                 {
                     topic.handle_record(id, response, env);
                 }
@@ -307,7 +317,7 @@ impl Topics {
         self.close_suspended(env);
         for _ in 0..DUE_AT_ONCE_MAX {
             let Some(slot) = self.timers.pop_due(env.now.mono) else { return };
-            if let Some(mut topic) = self.touch(slot) {
+            if let Some(mut topic) = self.touch(slot, env) {
                 topic.on_deadline(env);
             }
             if env.out.work.is_spent() {
@@ -326,7 +336,7 @@ impl Topics {
             }
             if topic.is_some_and(|topic| suspended::is_busy(topic, env.core)) {
                 self.suspended.close_later(slot, env.now.mono);
-            } else if let Some(mut topic) = self.touch(slot) {
+            } else if let Some(mut topic) = self.touch(slot, env) {
                 topic.begin_close(env);
             }
         }
@@ -343,6 +353,7 @@ impl Topics {
     }
 
     fn settle_one(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
+        self.apply_primary_change(slot, env);
         if let Some(topic) = self.non_persistent.get_mut(&slot) {
             self.largest_touched.offer(topic.subs.len() + topic.producers.len(), &topic.name);
             topic.settle(env);

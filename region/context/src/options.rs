@@ -148,4 +148,6 @@ pub struct SimOverrides {
     pub index_records: Option<usize>,
     /// The budget of a coordinator's table is drawn below this in every step; `None`: as in production.
     pub table_bytes_max: Option<u64>,
+    /// Each step tells one topic of a change of its primary region.
+    pub moves_topics_singly: bool,
 }

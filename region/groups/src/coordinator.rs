@@ -8,6 +8,7 @@
 
 #[cfg(test)]
 mod consumer_tests;
+pub(crate) mod eviction;
 mod floors;
 mod idle;
 #[cfg(test)]
@@ -38,12 +39,13 @@ use crate::{Catalog, Outcome, Requester};
 use api::group::consumer::ConsumerOp;
 use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState};
 use api::share_group::ShareOp;
-use base::{Mono, Now};
+use base::{Mono, NamespaceName, Now};
 use idle::IdleGroups;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::{Change, CorruptEntry, Table, Version};
 use tenancy::accounts::{Account, Charge, Growth, MemoryKind};
+use tenancy::object_limits::{LimitUsage, ObjectLimit};
 
 /// Deadlines handled in one step: at most so many groups, and no further one after groups of this size.
 const DUE_AT_ONCE_MAX: usize = 256;
@@ -128,6 +130,8 @@ pub struct Coordinator {
     memory: Charge,
     /// Members count as clients, so that a tenant at its limit can consume.
     member_memory: Charge,
+    /// `None` until it has an account.
+    limit_usage: Option<LimitUsage>,
     timers: BTreeSet<(Mono, String)>,
     ids: MemberIds,
     share: ShareGroups,
@@ -161,6 +165,7 @@ impl Coordinator {
             member_bytes: 0,
             memory: Account::default().charge(MemoryKind::Groups, 0),
             member_memory: Account::default().charge(MemoryKind::Clients, 0),
+            limit_usage: None,
             timers: BTreeSet::new(),
             ids: MemberIds { epoch, issued: 0 },
             opened,
@@ -177,7 +182,9 @@ impl Coordinator {
     }
 
     /// Sets the account of the namespace's tenant.
-    pub fn set_account(&mut self, account: &Account) {
+    pub fn set_account(&mut self, account: &Account, namespace: &NamespaceName) {
+        self.share.limits = account.limits().values;
+        self.limit_usage = Some(account.limits().register(format!("namespace {namespace}")));
         self.memory = account.charge(MemoryKind::Groups, 0);
         self.member_memory = account.charge(MemoryKind::Clients, 0);
         self.charge_memory();
@@ -189,6 +196,9 @@ impl Coordinator {
         self.memory.set(self.table.memory_bytes() + groups_bytes + self.idle.memory_bytes());
         self.memory.set_stored(self.table.row_bytes());
         self.member_memory.set(self.member_bytes + self.share.bytes);
+        if let Some(usage) = &self.limit_usage {
+            usage.set(ObjectLimit::ShareGroups, self.share.groups.len());
+        }
     }
 
     /// The table, whose entries the host appends and confirms.

@@ -33,6 +33,7 @@ use api::requester::Requester;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
+pub use coordinator::eviction::GroupsSummary;
 pub use coordinator::replication::{GroupReplication, Outgoing, RegionRole};
 pub use coordinator::txn_offsets::TxnOffsets;
 

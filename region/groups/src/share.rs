@@ -5,7 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  a topic is in its group's row before a member is assigned it, so deleting the group finds all of its subscriptions.
-//! - I2  `bytes` is the sum over all groups, topics and members, and a request does not raise it above [`BYTES_MAX`].
+//! - I2  `bytes` is the sum over all groups, topics and members, and `member_bytes` that over all members.
+//! - I3  only members count towards [`MEMBER_BYTES_MAX`], so abandoned groups never keep one from joining.
 
 #[cfg(test)]
 mod tests;
@@ -22,13 +23,13 @@ use base::Mono;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use table::{Change, Table, Version};
+use tenancy::object_limits::{LimitValues, ObjectLimit};
 
 const ROWS: &[u8] = b"S";
 /// Topics of one group or member.
 const TOPICS_MAX: usize = 1_000;
-/// All share groups of a namespace.
-const GROUPS_MAX: usize = 10_000;
-const BYTES_MAX: usize = 8 << 20;
+/// The members of all share groups of a namespace.
+const MEMBER_BYTES_MAX: usize = 8 << 20;
 /// The memory of a name, besides its text.
 const NAME_OVERHEAD_BYTES: usize = 96;
 const EXPIRED_AT_ONCE_MAX: usize = 256;
@@ -39,6 +40,8 @@ pub(crate) struct ShareGroups {
     /// When each member's session ends, with its group and id.
     sessions: BTreeSet<(Mono, String, String)>,
     pub bytes: usize,
+    member_bytes: usize,
+    pub limits: LimitValues,
     /// The tenant's account allows the current request no growth.
     pub is_frozen: bool,
     /// The newest write, which responses wait for (I1).
@@ -173,6 +176,7 @@ impl ShareGroups {
         let assignment = (is_resent || epoch != known_epoch).then(|| member.assignment.clone());
         self.remove_member(name, &id);
         self.bytes += bytes;
+        self.member_bytes += bytes;
         self.sessions.insert((member.expires_at, name.to_owned(), id.clone()));
         let group = self.groups.entry(name.to_owned()).or_default();
         group.epoch = group.epoch.max(epoch);
@@ -188,7 +192,7 @@ impl ShareGroups {
         }
     }
 
-    /// Adds the topics that exist, if that leaves room for `reserved` bytes.
+    /// Adds the topics that exist, if there is also room for `reserved` bytes of a member.
     fn add_topics(
         &mut self,
         name: &str,
@@ -200,9 +204,12 @@ impl ShareGroups {
         let existing = topics.iter().filter_map(|(topic, found)| found.map(|_| topic));
         let new: Vec<_> = existing.filter(|topic| known.is_none_or(|known| !known.contains(*topic))).collect();
         let growth = names_bytes(known.is_none().then_some(name)) + names_bytes(&new);
-        let is_full = known.map_or(self.groups.len() >= GROUPS_MAX, |known| known.len() + new.len() > TOPICS_MAX);
-        if is_full || self.bytes + growth + reserved > BYTES_MAX || (self.is_frozen && growth + reserved > 0) {
-            return Err(GroupError::Full); // I2
+        let is_full = match known {
+            Some(known) => known.len() + new.len() > TOPICS_MAX,
+            None => self.groups.len() >= self.limits[ObjectLimit::ShareGroups],
+        };
+        if is_full || self.member_bytes + reserved > MEMBER_BYTES_MAX || (self.is_frozen && growth + reserved > 0) {
+            return Err(GroupError::Full); // I3
         }
         if growth > 0 {
             self.store(name, known.into_iter().flatten().chain(new).cloned().collect(), table);
@@ -220,7 +227,9 @@ impl ShareGroups {
 
     fn remove_member(&mut self, name: &str, id: &str) {
         if let Some(member) = self.groups.get_mut(name).and_then(|group| group.members.remove(id)) {
-            self.bytes -= member_bytes(name, id, &member);
+            let bytes = member_bytes(name, id, &member);
+            self.bytes -= bytes;
+            self.member_bytes -= bytes;
             self.sessions.remove(&(member.expires_at, name.to_owned(), id.to_owned()));
         }
     }

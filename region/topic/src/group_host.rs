@@ -6,8 +6,10 @@
 //!
 //! An exact copy in a standby only describes groups. It stores nothing, and loads the table again when the log has grown.
 
+mod eviction;
 mod regions;
 
+pub(crate) use eviction::spans_regions;
 pub use regions::peer_regions;
 
 use crate::TopicEnv;
@@ -73,6 +75,7 @@ enum State {
         held: HeldCalls,
         replication: GroupReplication,
         loaded: Position,
+        loaded_at: Mono,
     },
     Corrupt,
 }
@@ -393,7 +396,8 @@ impl GroupHost {
         let state = match opened {
             Ok(mut coordinator) => {
                 let account = env.core.accounts.of(path.log.name().tenant());
-                coordinator.set_account(&account);
+                coordinator.set_account(&account, path.log.name().namespace());
+                eviction::bound_ledgers(&mut coordinator, &path.log, env.core);
                 regions::apply_term(&mut coordinator, path.log.name().namespace(), env);
                 State::Running {
                     replication: GroupReplication::new(env.core.options.region, &mut coordinator),
@@ -403,6 +407,7 @@ impl GroupHost {
                     pager: Box::new(Pager::new(Requester::GroupPage, BUDGET_BYTES, account, &path.log)),
                     held: HeldCalls::default(),
                     loaded: path.log.chain().last_confirmed(),
+                    loaded_at: env.now.mono,
                 }
             }
             Err(error) => {

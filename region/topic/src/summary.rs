@@ -10,13 +10,16 @@
 pub mod replicas;
 
 use crate::TopicEnv;
+use crate::settings::{SharedSettings, TopicSettings};
 use api::admin_command::{AdminReply, TopicOp};
-use api::group_admin::{KafkaOp, KafkaReply};
+use api::group_admin::{KafkaOp, KafkaReply, Selection};
 use api::stats::{
     BacklogAgeScope, MetricsSource, SubscriptionBacklog, SubscriptionLag, SubscriptionMetrics, SubscriptionStats,
     SubscriptionTraffic, TopicMetrics, TopicStats, TopicStorage, TopicTraffic,
 };
 use base::{Mono, Now, Position, SubscriptionName, TopicName};
+use context::BrokerContext;
+use groups::GroupsSummary;
 use replicas::ReplicationSummary;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroU64;
@@ -48,7 +51,7 @@ impl Idle {
     }
 }
 
-/// The broker itself uses its system topics, apart from those that only the host of a service reads.
+/// The broker itself uses its system topics, apart from those that only the host of a service reads. A group coordinator decides by itself.
 pub fn may_be_evicted(topic: &TopicName) -> bool {
     !topic.is_system() || ServiceTopic::is_state(topic)
 }
@@ -88,6 +91,9 @@ pub struct Summary {
     /// `None` if the topic is not replicated.
     #[serde(rename = "geo", default, skip_serializing_if = "Option::is_none")]
     pub replication: Option<Box<ReplicationSummary>>,
+    /// Of a group coordinator. It is not stored, because offsets have their clients' metadata, which a tenant may have encrypted.
+    #[serde(skip)]
+    pub groups: Option<Box<GroupsSummary>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,7 +139,20 @@ impl Summary {
             size_of::<SubscriptionSummary>() + NAME_BYTES + sub.name.as_str().len() + counts
         };
         let replication = self.replication.as_deref().map_or(0, ReplicationSummary::bytes);
-        self.subscriptions.iter().map(of_subscription).sum::<usize>() + replication
+        let groups = self.groups.as_deref().map_or(0, GroupsSummary::bytes);
+        self.subscriptions.iter().map(of_subscription).sum::<usize>() + replication + groups
+    }
+
+    /// Whether the topic must be loaded, because its settings are no longer those that it was evicted with.
+    pub fn is_outdated(
+        &self,
+        name: &TopicName,
+        settings: &TopicSettings,
+        shared: &mut SharedSettings,
+        core: &BrokerContext,
+    ) -> bool {
+        self.rules != shared.rules_for(settings, core)
+            || (name.is_group_coordinator() && crate::group_host::spans_regions(name.namespace(), core))
     }
 
     pub fn metrics(&self, name: TopicName, env: &TopicEnv<'_>) -> TopicMetrics {
@@ -155,16 +174,23 @@ impl Summary {
         match op {
             TopicOp::DatedStats(scope) => *scope == BacklogAgeScope::Lag,
             TopicOp::Drain | TopicOp::Heard => true,
-            TopicOp::Kafka(op) => matches!(**op, KafkaOp::Offsets { time_ms: None }),
+            TopicOp::Kafka(op) => matches!(
+                **op,
+                KafkaOp::Offsets { time_ms: None } | KafkaOp::Inspect(Selection::After(_) | Selection::Within(_))
+            ),
             _ => false,
         }
     }
 
     /// The reply to an operation that does not need the topic itself.
-    pub fn reply_to(&self, op: &TopicOp) -> Option<AdminReply> {
+    pub fn reply_to(&self, name: &TopicName, op: &TopicOp, core: &BrokerContext) -> Option<AdminReply> {
         match op {
             TopicOp::Unload => Some(AdminReply::Done),
             TopicOp::DatedStats(_) if Self::is_survey(op) => self.lags(),
+            TopicOp::Kafka(op) if let KafkaOp::Inspect(selection) = &**op => {
+                let topics_digest = core.directory.topic_digests(name.namespace()).incarnations;
+                Some(AdminReply::Kafka(KafkaReply::Groups(self.groups.as_ref()?.page(selection, topics_digest)?)))
+            }
             TopicOp::Kafka(_) if Self::is_survey(op) && self.has_dense_offsets => {
                 let start = self.start_offset;
                 let end = self.end_offset;

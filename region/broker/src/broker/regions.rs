@@ -229,8 +229,7 @@ impl Broker {
         for namespace in namespaces {
             self.core.record_listed_region(namespace, now.mono);
         }
-        self.router(now)
-            .with_topics(|name| namespaces.contains(name.namespace()), |topic, env| topic.apply_primary(env));
+        self.router(now).with_table(|topics, env| topics.begin_primary_change(namespaces, env));
 
         // A transaction cannot commit in a namespace that this region no longer serves, and would block its links.
         let is_left = |namespace: &&NamespaceName| {

@@ -34,6 +34,8 @@ timer_table! {
         Health,
         /// Ends the wait for other regions to confirm that this one is still the primary.
         PrimaryConfirmation,
+        /// Tells the remaining topics of a change of their primary region.
+        PrimaryChanges,
         NodeAnnouncements,
         ListenerAnnouncements,
         ClusterAnnouncements,
@@ -95,6 +97,7 @@ impl Broker {
             Timer::Bundles => self.bundles.next_deadline(),
             Timer::Health => self.health.next_deadline(),
             Timer::PrimaryConfirmation => self.primaries.confirmation_deadline(),
+            Timer::PrimaryChanges => self.topics.primary_changes.next_deadline(),
             Timer::NodeAnnouncements => self.announcer.next_deadline(),
             Timer::ListenerAnnouncements => self.listeners.next_deadline(&self.core),
             Timer::ClusterAnnouncements => self.cluster_records.next_deadline(&self.core),
@@ -157,6 +160,11 @@ impl Broker {
             Timer::PrimaryConfirmation => {
                 for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
                     self.apply_primary(now, &namespace);
+                }
+            }
+            Timer::PrimaryChanges => {
+                if self.is_due(timer, now) {
+                    self.router(now).with_table(Topics::continue_primary_changes);
                 }
             }
             Timer::NodeAnnouncements => {

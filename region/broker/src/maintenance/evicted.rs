@@ -130,7 +130,7 @@ impl EvictedMaintenance {
 fn compare(name: &TopicName, router: &mut TopicRouter<'_>) {
     let Some(topic) = router.topics.evicted.get(name) else { return };
     let settings = TopicSettings::resolve(name, router.core);
-    if topic.summary.rules != router.settings.rules_for(&settings, router.core) {
+    if topic.summary.is_outdated(name, &settings, router.settings, router.core) {
         let summarized = |region| topic.summary.replicas(router.core).any(|(own, _)| own == region);
         if !settings.remote_regions.iter().all(summarized) {
             router.topics.comparisons.invalidate(name, router.core);

@@ -1,5 +1,6 @@
 //! Tests that idle topics leave memory, and that their policies, metrics and clients do not notice.
 
+mod coordinators;
 mod replicated;
 
 use crate::fixture::clients::{earliest, named};
@@ -381,7 +382,8 @@ fn a_kafka_group_keeps_its_records_in_an_evicted_topic_until_it_is_deleted() {
     broker.close(1);
     broker.advance(300 * MINUTE);
     assert!(is_evicted(&broker) && shown(&mut broker).1 > 0);
-    assert!(broker.broker.topics.evicted.reloads_total < 8, "the pauses between its requests grow");
+    // Each request loads the topic and the coordinator.
+    assert!(broker.broker.topics.evicted.reloads_total < 2 * 8, "the pauses between its requests grow");
     group_op(&mut broker, KafkaOp::Delete { group: "g".to_owned(), is_share: false });
     broker.advance(600 * MINUTE);
     assert_eq!(shown(&mut broker).1, 0);

@@ -1,7 +1,10 @@
 //! Tests with many topics on one broker: memory per idle topic, and bounded work per step.
 
+use super::primary::{regions, set_primary, start_switchover};
+use super::replicated::EAST;
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
+use crate::topics::primary_changes::APPLIED_PER_STEP;
 use crate::topics::{DUE_AT_ONCE_MAX, UNSHRUNK_MAX};
 use context::close_limiter::CONCURRENT_CLOSES_MAX;
 use std::ops::Range;
@@ -83,4 +86,27 @@ fn at_shutdown_logs_close_a_few_at_a_time_and_none_reopens() {
     broker.produce(1, named(7, "p"));
     assert_eq!(broker.error_line(1, &[TOPIC, "stopping"]), "error 7 ServiceNotReady");
     assert!(broker.broker.is_idle());
+}
+
+#[test]
+fn a_move_reaches_the_topics_in_steps_and_none_stores_a_message_before_its_turn() {
+    let mut regions = regions();
+    set_primary(&mut regions, EAST, EAST);
+    let topics = 3 * APPLIED_PER_STEP;
+    regions.brokers[EAST].lines(1);
+    fill(&mut regions.brokers[EAST], 1..topics);
+    start_switchover(&mut regions);
+
+    let east = &mut regions.brokers[EAST];
+    let count = |lines: &[String], start: &str| lines.iter().filter(|line| line.starts_with(start)).count();
+    let mut lines = east.lines(1);
+    assert_eq!(count(&lines, "close producer"), APPLIED_PER_STEP);
+    // Its topic is the last by name.
+    let producer_id = 100;
+    assert!(!lines.contains(&format!("close producer {producer_id}")));
+    let body = build_body(&MessageMetadata { sequence_id: 1, ..MessageMetadata::default() }, b"x");
+    east.frame(1, CommandSend { producer_id, sequence_id: 1, ..CommandSend::default() }, Some(body));
+    east.advance(Duration::ZERO);
+    lines.extend(east.lines(1));
+    assert_eq!((count(&lines, "close producer"), count(&lines, "receipt")), (topics, 0), "primary_changes I1");
 }

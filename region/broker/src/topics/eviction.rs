@@ -38,6 +38,8 @@ const QUICK_ATTEMPTS: u32 = 8;
 const TENANTS_PER_REVIEW: usize = 250;
 /// Roughly the memory that replication to one region adds to a topic.
 const LINK_BYTES: usize = 24 << 10;
+/// The same for a group coordinator.
+const COORDINATOR_BYTES: usize = 32 << 10;
 
 #[derive(Debug, Default)]
 pub(crate) struct Eviction {
@@ -110,7 +112,8 @@ impl Eviction {
         }
         topic.is_listed_for_eviction = true;
         let regions = topic.path.log.settings().remote_regions.len();
-        self.idle.record(slot, share, (topic.memory_bytes() + regions * LINK_BYTES) as u64);
+        let coordinator_bytes = if topic.path.log.name().is_group_coordinator() { COORDINATOR_BYTES } else { 0 };
+        self.idle.record(slot, share, (topic.memory_bytes() + regions * LINK_BYTES + coordinator_bytes) as u64);
         if regions > 0 && core.options.evicts_topics() {
             self.replicas.add(now, slot);
         }

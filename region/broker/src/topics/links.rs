@@ -114,14 +114,17 @@ impl Topics {
                 reply => self.handle_sync_reply(from, link, reply, env),
             },
             RegionFrame::NonPersistent { topic, body, .. } => {
-                if let Some(AnyTopic::NonPersistent(topic)) = self.slot_of(&topic).and_then(|slot| self.touch(slot))
+                if let Some(AnyTopic::NonPersistent(topic)) =
+                    self.slot_of(&topic).and_then(|slot| self.touch(slot, env))
                     && topic.settings.replicates_with(from)
                 {
                     topic.receive_from_region(from, &body, env);
                 }
             }
             RegionFrame::Dropped { topic, messages, .. } => {
-                if let Some(AnyTopic::NonPersistent(topic)) = self.slot_of(&topic).and_then(|slot| self.touch(slot)) {
+                if let Some(AnyTopic::NonPersistent(topic)) =
+                    self.slot_of(&topic).and_then(|slot| self.touch(slot, env))
+                {
                     topic.handle_missed(from, messages, env);
                 }
             }

@@ -40,7 +40,7 @@ impl Topics {
             TopicOp::Heard if summary.replication.is_some() => {
                 Some(AdminReply::Heard(summary.origin_watermarks(env.core)))
             }
-            _ => summary.reply_to(op),
+            _ => summary.reply_to(name, op, env.core),
         }
     }
 
@@ -60,6 +60,7 @@ impl Topics {
     }
 
     fn try_evict(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) -> bool {
+        self.apply_primary_change(slot, env);
         let is_settled = !self.touched.contains(&slot) && !self.abandoned.has_any(slot);
         let Some(topic) = self.by_slot.get_mut(&slot).filter(|_| is_settled) else { return false };
         // Until the record of a new topic has arrived, only the loaded topic shows that it exists.
@@ -124,7 +125,7 @@ impl Topics {
         }
         let (unused, action_at) = unused.unzip();
         let action_ms = action_at.map(|at| wall_ms_at(at, env.now));
-        let outdated_ms = (summary.rules != env.settings.rules_for(settings, env.core)).then_some(env.now.wall_ms);
+        let outdated_ms = summary.is_outdated(name, settings, env.settings, env.core).then_some(env.now.wall_ms);
         let times = [summary.due_ms.map(NonZeroU64::get), action_ms, outdated_ms];
         summary.due_ms = times.into_iter().flatten().min().and_then(|due_ms| NonZeroU64::new(due_ms.max(1)));
         for (region, _) in summary.replicas(env.core) {

@@ -25,6 +25,8 @@ const PARTITION_BYTES: usize = 128;
 const CANDIDATES_MAX: usize = 10_000;
 /// Groups that one page of a listing covers.
 const LISTED_AT_ONCE_MAX: usize = if cfg!(test) { 3 } else { 2_000 };
+/// What the active groups of a namespace get within any budget. The budget shrinks with the number of namespaces, also idle ones.
+const ACTIVE_BYTES_MIN: usize = 16 << 10;
 /// A group without members counts as active for this long after a commit.
 const ACTIVE_MS: u64 = 600_000;
 
@@ -106,7 +108,7 @@ pub(super) fn select_groups(
     let partitions = |topic: &String| catalog.topic(topic).map_or(1, |info| info.count() as usize);
     let share_bytes = |group: &ShareGroup| PARTITION_BYTES * group.topics.iter().map(partitions).sum::<usize>();
     let shared = share.groups.iter().map(|(name, group)| (name, share_bytes(group)));
-    let mut room = match selection {
+    let budget = match selection {
         Selection::One(_) => return select(shared, selection),
         Selection::After(name) => {
             let mut later = groups.range::<str, _>((Excluded(name.as_str()), Unbounded));
@@ -133,9 +135,12 @@ pub(super) fn select_groups(
         }
     }
     let mut names = Vec::new();
-    for candidates in by_priority {
-        let (chosen, _) = select(candidates.iter().map(|(name, bytes)| (*name, *bytes)), &Selection::Within(room));
-        room -= chosen.iter().map(|name| GROUP_BYTES + candidates[name]).sum::<usize>();
+    let mut used = 0;
+    let active_budget = budget.max(ACTIVE_BYTES_MIN);
+    for (candidates, budget) in by_priority.into_iter().zip([active_budget, active_budget, budget]) {
+        let room = Selection::Within(budget.saturating_sub(used));
+        let (chosen, _) = select(candidates.iter().map(|(name, bytes)| (*name, *bytes)), &room);
+        used += chosen.iter().map(|name| GROUP_BYTES + candidates[name]).sum::<usize>();
         names.extend(chosen);
     }
     names.sort_unstable();
@@ -155,7 +160,10 @@ pub(super) fn page(coordinator: &mut Coordinator, selection: &Selection, catalog
 }
 
 /// The names of the groups to show, and how many more were selected.
-fn select<'a>(sizes: impl Iterator<Item = (&'a String, usize)>, selection: &Selection) -> (Vec<String>, usize) {
+pub(super) fn select<'a>(
+    sizes: impl Iterator<Item = (&'a String, usize)>,
+    selection: &Selection,
+) -> (Vec<String>, usize) {
     let (after, mut room, is_paged) = match selection {
         Selection::One(name) => return (vec![name.clone()], 0),
         Selection::After(name) => (name.as_str(), PAGE_BYTES, true),
@@ -176,7 +184,7 @@ fn select<'a>(sizes: impl Iterator<Item = (&'a String, usize)>, selection: &Sele
     (names, left_out)
 }
 
-fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> Option<GroupStatus> {
+pub(super) fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> Option<GroupStatus> {
     if let Some(group) = coordinator.share.groups.get(name) {
         let member_count = group.members.len();
         let shared_topics = Some(group.topics.clone());

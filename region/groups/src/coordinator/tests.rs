@@ -518,7 +518,7 @@ fn a_tenant_at_its_quota_rejoins_commits_and_deletes_but_adds_nothing() {
     let mut f = Fixture::new();
     let account = Account::default();
     f.call(commit(&Member::default(), -1, &["t"], 5)).unwrap();
-    f.coordinator.set_account(&account);
+    f.coordinator.set_account(&account, &base::NamespaceName::parse("acme/orders").unwrap());
     account.configure(Some(AccountQuotas { memory_bytes_max: 1_000, ..AccountQuotas::default() }));
     let members = f.form(vec![dynamic()]);
     assert_eq!(f.call(commit(&members[0], 1, &["t", "new"], 1 << 40)), each(&[Ok(()), Err(Full)]));

@@ -90,7 +90,7 @@ fn random_requests_and_restarts_keep_the_invariants() {
                 bytes += member_bytes(name, id, member);
             }
         }
-        assert_eq!(groups.bytes, bytes, "I2");
+        assert_eq!((groups.bytes, groups.member_bytes), (bytes, bytes - stored.bytes), "I2");
         if rng.next_u64().is_multiple_of(50) {
             groups = stored;
         }
@@ -103,4 +103,17 @@ fn deleted_topics_do_not_count_towards_the_limit() {
     let mut table = Table::new(2_000);
     groups.store("g", (1..TOPICS_MAX).map(|n| n.to_string()).chain(["missing".to_owned()]).collect(), &mut table);
     assert_eq!(groups.handle("g", beat(1, 0, Some("t")), &mut table, &Topics(1), Mono(0)).err(), None);
+}
+
+#[test]
+fn i3_abandoned_groups_keep_no_member_from_joining_and_their_number_is_a_setting() {
+    let mut groups = ShareGroups::default();
+    let mut table = Table::new(2_000);
+    groups.limits[ObjectLimit::ShareGroups] = 100;
+    for name in 0..100 {
+        groups.store(&name.to_string(), (1..TOPICS_MAX).map(|topic| topic.to_string()).collect(), &mut table);
+    }
+    assert!(groups.bytes > MEMBER_BYTES_MAX);
+    let mut join = |name| groups.handle(name, beat(1, 0, Some("t")), &mut table, &Topics(1), Mono(0)).err();
+    assert_eq!([join("7"), join("new")], [None, Some(GroupError::Full)]);
 }

@@ -28,7 +28,10 @@ const IDLE_MS_MIN: u64 = 15_000;
 impl Topic {
     /// Whether it has no clients in any region, and is of a kind that can be evicted. This runs after every input.
     pub fn is_evictable(&self, core: &BrokerContext) -> bool {
-        self.has_no_clients() && self.regions_allow_eviction(core)
+        let log = &self.path.log;
+        self.has_no_clients()
+            && (may_be_evicted(log.name()) || self.groups.may_be_evicted(log, core))
+            && self.regions_allow_eviction(core)
     }
 
     pub(super) fn has_no_clients(&self) -> bool {
@@ -40,7 +43,6 @@ impl Topic {
             && !publishing.queue.is_closing()
             && subs.by_id.len() <= SUBSCRIPTIONS_MAX
             && !self.coordinator.is_hosted()
-            && may_be_evicted(log.name())
     }
 
     /// Reads the oldest message of each backlog, for the lags in the summary.
@@ -63,12 +65,13 @@ impl Topic {
     }
 
     /// `None` while the topic has work (I1). It must be settled and [evictable](Self::is_evictable).
-    pub fn summarize(&self, env: &mut TopicEnv<'_>) -> Option<Summary> {
+    pub fn summarize(&mut self, env: &mut TopicEnv<'_>) -> Option<Summary> {
         let due_ms = match self.idle(env) {
             Idle::Forever => None,
             Idle::Until(due_ms) if due_ms >= env.now.wall_ms + IDLE_MS_MIN => NonZeroU64::new(due_ms),
             Idle::Until(_) | Idle::No => return None,
         };
+        let groups = self.groups.summarize(&self.path.log, env);
         let DataPath { log, subs, .. } = &self.path;
         let is_replicated = !log.settings().remote_regions.is_empty() || log.copy_role().is_some();
         let replication = if is_replicated { Some(Box::new(self.summarize_replication(env)?)) } else { None };
@@ -86,6 +89,7 @@ impl Topic {
             backlog_bytes: storage.backlog_size,
             subscriptions: self.summarize_subscriptions(env),
             replication,
+            groups,
         })
     }
 
@@ -153,6 +157,7 @@ impl Topic {
             self.compaction.idle(log, env.now),
             self.offsets.idle(),
             group_hold::idle(log, env.now),
+            self.groups.idle(env.now),
         ];
         components.into_iter().min().unwrap_or(Idle::Forever)
     }

@@ -164,10 +164,9 @@ impl Topic {
     pub(super) fn features_deadline(&self) -> Option<Mono> {
         let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
         let transactions = earliest(transactions, self.path.log.save_deadline());
-        let groups = earliest(self.groups.next_deadline(), self.legacy_groups.next_deadline());
         earliest(
             earliest(transactions, earliest(self.offset_sync.next_deadline(), self.mirror.next_deadline())),
-            earliest(self.delayed.next_deadline(), groups),
+            earliest(self.delayed.next_deadline(), self.legacy_groups.next_deadline()),
         )
     }
 

@@ -28,7 +28,8 @@ impl Topic {
             return;
         }
         // An unused replica is deleted once the other regions have no links to it, so they must not close those for an eviction.
-        let is_idle = env.core.options.evicts_topics() && self.has_no_clients() && !self.is_unused();
+        let may_be_evicted = env.core.options.evicts_topics() && crate::summary::may_be_evicted(self.path.log.name());
+        let is_idle = may_be_evicted && self.has_no_clients() && !self.is_unused();
         // A region that evicted its replica now would interrupt the link that brings it the rest.
         let mut connected =
             self.path.log.settings().remote_regions.iter().filter(|region| env.core.is_region_up(region));

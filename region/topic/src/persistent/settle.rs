@@ -234,6 +234,7 @@ impl Topic {
             self.compaction.next_deadline(),
             self.offsets.next_deadline(log),
             group_hold::next_deadline(log),
+            self.groups.next_deadline(),
             self.path.replication.copies.retention_deadline(),
         ];
         deadlines.into_iter().fold(self.work_deadline(), earliest)

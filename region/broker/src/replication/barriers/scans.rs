@@ -221,7 +221,8 @@ impl Scan {
 /// Whether this shard need not wait for the topic any more. `end` is set when it is first seen loaded.
 fn is_passed(name: &TopicName, end: &mut Option<(Position, Mono)>, scope: &Scope, router: &TopicRouter<'_>) -> bool {
     let region = &scope.region;
-    let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
+    let slot = router.topics.slot_of(name).filter(|slot| !router.topics.primary_changes.is_waiting(*slot));
+    let topic = slot.and_then(|slot| router.topics.by_slot.get(&slot));
     if let Some(topic) = topic.filter(|topic| topic.is_ready()) {
         let path = &topic.path;
         // Otherwise a standby would stay barred for as long as one transaction follows the other.

@@ -32,6 +32,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "limits" "tenants_in_metrics" "" { Integer, |s, v| set(s, ObjectLimit::MeteredTenants, v), |s| show(s, ObjectLimit::MeteredTenants) }
     /// Subscriptions and readers of one topic, with one for each region that it is replicated to.
     "limits" "topic_subscriptions" "" { Integer, |s, v| set(s, ObjectLimit::TopicSubscriptions, v), |s| show(s, ObjectLimit::TopicSubscriptions) }
+    /// Kafka's share groups in one namespace. They do not expire.
+    "limits" "share_groups" "" { Integer, |s, v| set(s, ObjectLimit::ShareGroups, v), |s| show(s, ObjectLimit::ShareGroups) }
 };
 
 /// Far above what a node can hold, and small enough for any arithmetic.
