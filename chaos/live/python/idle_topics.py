@@ -10,6 +10,7 @@ from region import free_ports, run, until
 
 TOPICS = 40
 MESSAGES = 3
+COORDINATOR = "__transaction_kafka_groups"
 
 
 class KafkaCluster(Cluster):
@@ -31,6 +32,10 @@ def total(cluster, name, label=""):
 def loads(node):
     """Grows with each topic that the node loads."""
     return of_node(node, "meridian_broker_topic_evictions_total") + of_node(node, "pulsar_broker_topics_count")
+
+
+def is_loaded(cluster, name):
+    return any(name in str(node.http("GET", "/admin/v2/broker-stats/bookieops")) for node in cluster.nodes)
 
 
 def backlog(cluster, namespace):
@@ -101,8 +106,9 @@ def a_kafka_group_continues_in_an_evicted_topic(cluster):
         consumer.subscribe(["clicks"])
         consumer.commit(take(consumer, 4)[3], asynchronous=False)
     # A scrape would load the topic, to read the age of the group's oldest record.
-    loaded = "/admin/v2/broker-stats/bookieops"
-    until("the topic is evicted", lambda: all("clicks" not in str(node.http("GET", loaded)) for node in cluster.nodes), 60)
+    assert is_loaded(cluster, COORDINATOR)
+    until("the topic is evicted", lambda: not is_loaded(cluster, "clicks"), 60)
+    until("the coordinator is evicted", lambda: not is_loaded(cluster, COORDINATOR), 60)
     assert total(cluster, "meridian_group_lag_messages", 'group="g"') == 6
 
     assert kafka.send("clicks", [{"value": b"more"}], {"enable.idempotence": True}) == [10]

@@ -48,7 +48,7 @@ const MERGE_CHECK: &[Scenario] = &[
     // Logins wait for their password check, and SQL connections count for their tenant.
     waiting("quotas/admission.py", 12),
     // Idle topics are evicted on three nodes, and keep their backlogs and policies through a kill.
-    waiting("idle_topics.py", 30),
+    waiting("idle_topics.py", 45),
     // Two regions evict the topics and services of a protected namespace, and move it without loading them.
     waiting("geo/idle_replicas.py", 30),
     // The Go client's transactions work on three nodes.
