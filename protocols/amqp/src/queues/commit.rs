@@ -34,7 +34,9 @@ pub(crate) fn check(
     } else if targets.count() > targets.queues.len() {
         check_size(names::DELAY_TOPIC, message, env)?;
     }
-    for queue in targets.queues.iter().filter_map(|id| parts.queues.get(*id)) {
+    for id in &targets.queues {
+        let Some(queue) = parts.queues.get_mut(*id) else { continue };
+        queue.has_unchecked_commit |= !queue.is_measured(env.now().mono);
         check_size(&queue.definition.location.topic, message, env)?;
         let added = check.added.entry(queue.id).or_insert(Amount { messages: queue.outgoing.len() as u64, bytes: 0 });
         let with_message = Amount { messages: added.messages + 1, bytes: added.bytes + message.body.len() as u64 };

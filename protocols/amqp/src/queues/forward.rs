@@ -42,18 +42,25 @@ impl Routed {
 }
 
 pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
+    if let Some(queue) = parts.queues.get_mut(id)
+        && !queue.is_measured(env.now().mono)
+        && let Some(until) = queue.measure_until
+    {
+        return parts.schedule.wake_at(id, until);
+    }
     // A step delivers one message, so writing more would let publishers outrun consumers that could keep up.
     let can_deliver = |queue: &Queue| queue.window.ready_count() > 0 && queue.rotation.waiting().next().is_some();
     let count = if parts.queues.get(id).is_some_and(can_deliver) { 1 } else { STEP_MESSAGES };
     for _ in 0..count {
         let Some(queue) = parts.queues.get_mut(id) else { return };
+        queue.has_unchecked_commit &= !queue.outgoing.is_empty();
         let has_room = |_: &mut _| queue.writing_bytes < WRITING_BYTES_PER_QUEUE_MAX && parts.outbox.admit(id);
         let Some(Outgoing { job, number, message }) = queue.outgoing.pop_front_if(has_room) else { return };
         base::release_if_empty(&mut queue.outgoing);
         let size = message.size();
         let body_bytes = message.payload.len() as u64;
         if is_full(queue, Amount { messages: 1, bytes: body_bytes }, &parts.channels)
-            && !publish::is_commit(parts.outbox.purpose(job), &parts.channels)
+            && (queue.has_unchecked_commit || !publish::is_commit(parts.outbox.purpose(job), &parts.channels))
         {
             queue.barrier.on_published(number);
             refuse(parts, id, job, message, env);

@@ -114,6 +114,7 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mu
     let is_first = queue.phase == Phase::Counting(ticket);
     if is_first {
         queue.phase = Phase::Open;
+        queue.begin_measuring(env.now().mono);
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
         queue.barrier.stage = Stage::Settling(SETTLING_STEPS);
         queue.barrier.unread = unread;

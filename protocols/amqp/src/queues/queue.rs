@@ -113,6 +113,10 @@ pub(crate) struct Queue {
     /// The due `x-delay` messages that it has not stored yet, and since when.
     pub due_jobs: BTreeMap<JobId, Mono>,
     pub backlog: Backlog,
+    /// Set while it reads the backlog from before its start to learn its size. Without progress, it gives up at this time.
+    pub measure_until: Option<Mono>,
+    /// A commit was checked against its length limit before it knew its size, so its writes check that again.
+    pub has_unchecked_commit: bool,
     pub window: Window,
     pub read_ahead: ReadAhead,
     pub released: Released,
@@ -246,6 +250,18 @@ impl Queue {
         self.is_too_long_with(self.backlog.own_stored()) || (is_index_full && self.may_be_too_long())
     }
 
+    /// Called when it opens. Publishes wait for the result, because a refusal depends on it.
+    pub(crate) fn begin_measuring(&mut self, now: Mono) {
+        let refuses_by_size = self.settings.overflow != Overflow::DropHead && self.settings.max_bytes.is_some();
+        self.measure_until = refuses_by_size.then_some(now + PUBLISH_WAIT);
+    }
+
+    /// Whether it knows as much of its backlog as its length limits need.
+    pub(crate) fn is_measured(&mut self, now: Mono) -> bool {
+        self.measure_until.take_if(|until| *until <= now || !self.backlog.has_unknown_sizes());
+        self.phase == Phase::Open && self.measure_until.is_none()
+    }
+
     pub(crate) fn may_be_too_long(&self) -> bool {
         self.is_too_long_with(self.backlog.stored().messages)
     }
@@ -284,6 +300,9 @@ impl Queue {
         let is_discarded_elsewhere = regions::is_discarded_elsewhere(&received, env);
         let is_delivered_elsewhere = regions::is_delivered_elsewhere(&received, env);
         self.read_ahead.on_received();
+        if let Some(until) = &mut self.measure_until {
+            *until = env.now().mono + PUBLISH_WAIT;
+        }
         let awaited = self.awaited.take(received.id, received.publish_time_ms);
         let Some(reader) = self.reader.filter(|_| self.phase != Phase::Deleted || awaited.is_some()) else {
             return self.regulate(cache, env);

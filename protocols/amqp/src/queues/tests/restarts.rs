@@ -3,7 +3,7 @@
 use super::fixture::{Fixture, binding, durable, exchange, from, numbered};
 use crate::queues::ErrorKind::NotFound;
 use crate::queues::startup::OPENING_MAX;
-use crate::queues::{ExchangeSpec, Outcome, QueueSpec, Request, Value, store};
+use crate::queues::{CommitCheck, ExchangeSpec, Outcome, QueueSpec, Request, Target, Value, store};
 use service::{Change, State};
 
 fn transient(name: &str) -> QueueSpec {
@@ -132,4 +132,26 @@ fn a_requested_queue_opens_before_the_others_which_follow_without_a_client() {
     assert!(known(&mut f) < names.len() as u64 / 2, "startup I1");
     f.host.settle();
     assert_eq!(known(&mut f), names.len() as u64);
+}
+
+#[test]
+fn a_full_queue_refuses_publishes_and_commits_right_after_a_restart() {
+    let limits = [("x-max-length", Value::I32(100)), ("x-max-length-bytes", Value::I32(8 * 100))];
+    for (limit, is_commit) in limits.into_iter().flat_map(|limit| [(limit.clone(), false), (limit, true)]) {
+        let mut f = Fixture::with_queue(&[limit, ("x-overflow", Value::from("reject-publish"))]);
+        f.fill("q", 0..100);
+        f.host.settle();
+        f.crash();
+        while !f.with(|vhost, _, _| vhost.is_ready()) {
+            f.host.step();
+        }
+        let message = numbered("q", 100);
+        if is_commit {
+            let mut check = CommitCheck::default();
+            f.with(|vhost, channel, env| vhost.check_commit(channel, Target::Exchange(""), &message, &mut check, env))
+                .expect("the queue does not know its length yet");
+        }
+        assert_eq!(f.publish("", message), Err(crate::queues::Error::queue_full("q").kind));
+        assert_eq!(f.count("q"), Ok(100));
+    }
 }
