@@ -249,7 +249,7 @@ fn missing_lines(missing: &PossibleLoss) -> Vec<String> {
     topics.sort_by_key(|(_, _, stored_ms)| std::cmp::Reverse(*stored_ms));
     for (topic, up_to, stored_ms) in topics.iter().take(TOPICS_SHOWN) {
         let last = match (up_to, stored_ms) {
-            (Some(up_to), Some(at)) => format!("{up_to}, received at {}", format_time(*at)),
+            (Some(up_to), Some(at)) => format!("{up_to}, stored at {}", format_time(*at)),
             (Some(up_to), None) => up_to.clone(),
             (None, _) => "none".to_owned(),
         };
