@@ -22,7 +22,8 @@ impl TopicLog {
     }
 
     pub(crate) fn take_progress(&mut self, region: RegionId) -> Option<Bytes> {
-        self.ledger.take_progress(region)
+        let removed_earlier = self.dropped_by_earlier_primaries().unwrap_or(Position::EARLIEST);
+        self.ledger.take_progress(region, removed_earlier)
     }
 
     /// In a standby: applies an update, and stores it with one write. Returns the context of that write.

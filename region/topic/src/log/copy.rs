@@ -67,6 +67,9 @@ pub(crate) struct PrimaryState {
     pub trimmed: Position,
     /// The last entry that is trimmed or freed.
     pub dropped: Position,
+    /// The same for its predecessors, if that is later. A copy never gets a freed ledger, but an older standby may still have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dropped_earlier: Option<Position>,
     /// The last entry that a truncation has deleted.
     pub truncated: Option<Position>,
     /// The end of the compacted log.
@@ -93,6 +96,7 @@ impl PrimaryView {
         let state = PrimaryState {
             trimmed: self.state.trimmed.min(last),
             dropped: self.state.dropped.min(last),
+            dropped_earlier: self.state.dropped_earlier.map(|dropped| dropped.min(last)),
             truncated: self.state.truncated.filter(|truncated| *truncated <= last),
             horizon: self.state.horizon.map(|horizon| horizon.min(last)),
             first_open: self.state.first_open.filter(|first| *first <= last),
@@ -305,11 +309,19 @@ impl TopicLog {
             first_open: self.txns.as_used().and_then(txn::participant::Participant::first_open),
             trimmed: self.ledger.store().trimmed_up_to(),
             dropped: chain.dropped_up_to(),
+            dropped_earlier: self.dropped_by_earlier_primaries(),
             truncated: self.last_truncated(),
             horizon: self.compacted.horizon().or_else(|| self.primary_view()?.state.horizon),
             is_terminated: self.is_terminated_durably(),
         };
         PrimaryView { state, end: chain.last_confirmed(), end_offset: self.state.next_index }
+    }
+
+    /// In the primary: its [`PrimaryState::dropped_earlier`].
+    pub(super) fn dropped_by_earlier_primaries(&self) -> Option<Position> {
+        let inherited = self.primary_view()?.state;
+        let last = inherited.dropped.max(inherited.dropped_earlier.unwrap_or(Position::EARLIEST));
+        (last > self.ledger.chain().dropped_up_to()).then_some(last)
     }
 
     pub(crate) fn last_truncated(&self) -> Option<Position> {

@@ -49,10 +49,16 @@ impl Cursors {
         self.progress.iter_mut().for_each(|progress| progress.feeds.retain(|(to, _)| *to != region));
     }
 
-    pub(crate) fn take_update(&mut self, region: RegionId, chain: &Chain, options: &ManagedOptions) -> Option<Bytes> {
+    pub(crate) fn take_update(
+        &mut self,
+        region: RegionId,
+        last_removed: base::LedgerId,
+        chain: &Chain,
+        options: &ManagedOptions,
+    ) -> Option<Bytes> {
         let progress = self.progress.as_mut()?;
         let (_, feed) = progress.feeds.iter_mut().find(|(to, feed)| *to == region && !feed.is_empty())?;
-        Some(update::encode(feed.take(), progress.rule, &self.set, chain, options))
+        Some(update::encode(feed.take(), progress.rule, &self.set, last_removed, chain, options))
     }
 
     /// Applies an update in memory, and queues it for one record or snapshot (`progress` I2).

@@ -5,7 +5,7 @@ use crate::context::Fx;
 use crate::cursors::{Applied, cursor_done};
 use crate::progress::update::Update;
 use crate::{CursorError, Imported, ProgressImport, ProgressRule, ProgressSide};
-use base::{Now, RegionId};
+use base::{Now, Position, RegionId};
 use bytes::Bytes;
 
 impl ManagedLedger {
@@ -29,8 +29,11 @@ impl ManagedLedger {
     }
 
     /// The next update for a region's copy; `None` if nothing has changed. It may refer to every entry that is confirmed now.
-    pub fn take_progress(&mut self, region: RegionId) -> Option<Bytes> {
-        self.cursors.take_update(region, &self.chain, &self.cx.options)
+    ///
+    /// `removed_earlier` is the last entry that an earlier source has removed. This log may never have had those ledgers.
+    pub fn take_progress(&mut self, region: RegionId, removed_earlier: Position) -> Option<Bytes> {
+        let last_removed = self.chain.dropped_up_to().max(removed_earlier).ledger;
+        self.cursors.take_update(region, last_removed, &self.chain, &self.cx.options)
     }
 
     /// In a copy: applies an update at once. It is durable at `CursorDone { ctx }`. The log must have the entries that it refers to.

@@ -34,7 +34,7 @@ pub(super) enum UpdateKind {
     Snapshot(RemovedLedgers),
 }
 
-/// The ledgers that the source has trimmed or freed. Its cursors have forgotten that they acknowledged them.
+/// The ledgers that the source, or an earlier one, has trimmed or freed. Its cursors have forgotten that they acknowledged them.
 #[derive(Debug)]
 pub(super) struct RemovedLedgers {
     last: LedgerId,
@@ -54,12 +54,13 @@ pub(crate) fn encode(
     feed: Feed,
     rule: ProgressRule,
     cursors: &CursorSet,
+    last_removed: LedgerId,
     chain: &Chain,
     options: &ManagedOptions,
 ) -> Bytes {
     let (mut out, records) = match feed {
         Feed::Collecting(changes) => encode_changes(&changes),
-        Feed::NeedsSnapshot => (encode_removed(chain), encode_state(rule, cursors, options)),
+        Feed::NeedsSnapshot => (encode_removed(last_removed, chain), encode_state(rule, cursors, options)),
     };
     for record in records {
         varint::put(&mut out, record.len() as u64);
@@ -81,8 +82,7 @@ fn encode_changes(changes: &Changes) -> (Vec<u8>, Vec<Bytes>) {
     (out, if record.is_empty() { Vec::new() } else { vec![record.finish()] })
 }
 
-fn encode_removed(chain: &Chain) -> Vec<u8> {
-    let last = chain.dropped_up_to().ledger;
+fn encode_removed(last: LedgerId, chain: &Chain) -> Vec<u8> {
     let kept: Vec<_> = chain.ledgers().map(|info| info.ledger).take_while(|ledger| *ledger <= last).collect();
     let mut out = vec![SNAPSHOT];
     varint::put(&mut out, last.0);

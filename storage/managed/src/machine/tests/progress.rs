@@ -55,7 +55,7 @@ impl Pair {
     }
 
     fn sync(&mut self) -> Imported {
-        let update = self.source.log.take_progress(STANDBY);
+        let update = self.source.log.take_progress(STANDBY, Position::EARLIEST);
         let (ctx, imported) = self.begin_import(plain(update.as_deref()));
         self.copy.result(ctx).unwrap();
         imported
@@ -162,10 +162,10 @@ fn a_snapshot_that_brings_nothing_new_causes_no_write() {
     pair.source.ack(id, &[(pair.positions[0], None), (pair.positions[4], None)]).unwrap();
     pair.write(put("t", "1"));
     assert_eq!(pair.sync().created.len(), 1);
-    assert_eq!(pair.source.log.take_progress(STANDBY), None);
+    assert_eq!(pair.source.log.take_progress(STANDBY, Position::EARLIEST), None);
 
     pair.connect();
-    let update = pair.source.log.take_progress(STANDBY);
+    let update = pair.source.log.take_progress(STANDBY, Position::EARLIEST);
     let (ctx, imported) = pair.begin_import(plain(update.as_deref()));
     assert_eq!(imported, Imported::default());
     assert_eq!(pair.copy.fx.take(), [crate::cursors::cursor_done(ctx, Ok(()))]);
@@ -186,6 +186,30 @@ fn a_snapshot_acknowledges_the_ledgers_that_only_the_source_has_freed() {
 }
 
 #[test]
+fn a_snapshot_acknowledges_the_ledgers_that_an_earlier_source_has_freed_before_this_one_copied_them() {
+    let mut pair = Pair::new(options());
+    pair.source.cursor("a", Position::EARLIEST);
+    pair.add(12);
+    pair.sync();
+
+    let freed = pair.positions[4].ledger;
+    let mut successor = TestLog::new(options());
+    successor.cursor("a", Position::EARLIEST);
+    for (number, &position) in (0..).zip(&pair.positions).filter(|(_, position)| position.ledger != freed) {
+        let entry = Entry { position, data: data(number) };
+        successor.log.add_copy(successor.now, number, entry, &mut successor.fx).unwrap();
+    }
+    successor.take();
+    pair.source = successor;
+    pair.connect();
+
+    let update = pair.source.log.take_progress(STANDBY, pair.positions[7]);
+    let (ctx, _) = pair.begin_import(plain(update.as_deref()));
+    pair.copy.result(ctx).unwrap();
+    assert_eq!(pair.copy.log.cursor(pair.copy.by_name("a")).unwrap().backlog_entries(&pair.copy.log), 8);
+}
+
+#[test]
 fn i2_a_large_update_survives_a_crash_whole_or_not_at_all() {
     for steps in 0.. {
         let mut pair = Pair::new(options());
@@ -194,7 +218,7 @@ fn i2_a_large_update_survives_a_crash_whole_or_not_at_all() {
         let [before, _] = pair.states();
         (0..3).for_each(|number| pair.write(put(&format!("t{number}"), &"x".repeat(500_000))));
         let [after, _] = pair.states();
-        let update = pair.source.log.take_progress(STANDBY);
+        let update = pair.source.log.take_progress(STANDBY, Position::EARLIEST);
         pair.begin_import(plain(update.as_deref()));
 
         let copy = &mut pair.copy;
@@ -266,7 +290,7 @@ fn a_copy_keeps_the_records_that_it_still_needs() {
         if is_snapshot {
             pair.connect();
         }
-        let update = pair.source.log.take_progress(STANDBY);
+        let update = pair.source.log.take_progress(STANDBY, Position::EARLIEST);
         let keeps_record = &|key: &[u8]| key == b"ta";
         pair.begin_import(ProgressImport { keeps_record, own_records: vec![put("l", "")], ..plain(update.as_deref()) });
         pair.copy.take();
@@ -280,7 +304,7 @@ fn a_feed_that_outgrows_its_bound_becomes_a_snapshot() {
     let mut pair = Pair::new(options());
     pair.sync();
     (0..10).for_each(|number| pair.write(put("t", &number.to_string().repeat(500_000))));
-    let update = pair.source.log.take_progress(STANDBY).unwrap();
+    let update = pair.source.log.take_progress(STANDBY, Position::EARLIEST).unwrap();
     assert!(update.len() < 600_000, "{}", update.len());
 }
 
@@ -288,7 +312,7 @@ fn a_feed_that_outgrows_its_bound_becomes_a_snapshot() {
 fn a_damaged_update_changes_nothing() {
     let mut pair = Pair::new(options());
     pair.source.cursor("a", Position::EARLIEST);
-    let update = pair.source.log.take_progress(STANDBY).unwrap();
+    let update = pair.source.log.take_progress(STANDBY, Position::EARLIEST).unwrap();
     let copy = &mut pair.copy;
     let result = copy.log.import_progress(copy.now, plain(Some(&update[..update.len() - 1])), 1, &mut copy.fx);
     assert!(matches!(result, Err(CursorError::UnreadableUpdate { .. })), "{result:?}");
