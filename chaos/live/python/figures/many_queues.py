@@ -3,6 +3,7 @@ fills them. Writes `many_queues.json` into DIRECTORY."""
 
 import argparse
 import tempfile
+import time
 from contextlib import ExitStack
 from itertools import batched
 from pathlib import Path
@@ -55,6 +56,15 @@ def wait_for_queue(server: Server, number: int, messages: int) -> None:
     until("the queue delivers a message", has_delivered, 600)
 
 
+def wait_until_open(server: Server) -> None:
+    def is_running() -> bool:
+        # Each request visits all queues.
+        time.sleep(2)
+        return bool(server.http("GET", "/admin/v2/meridian/amqp/public/default")["state"] == "running")
+
+    until("all queues are open", is_running, 600)
+
+
 def measure(server: Server, queues: int, messages: int) -> dict[str, float]:
     fill(server, queues, messages)
     figures = {
@@ -65,8 +75,10 @@ def measure(server: Server, queues: int, messages: int) -> dict[str, float]:
     }
     server.kill()
     restart_seconds = seconds_of(server.start) + seconds_of(lambda: wait_for_queue(server, queues - 1, messages))
+    open_seconds = restart_seconds + seconds_of(lambda: wait_until_open(server))
     return figures | {
         "restart: first message of the last queue, s": restart_seconds,
+        "restart: all queues are open, s": open_seconds,
         "restart: peak memory, MiB": status_mib(server.process.pid, "VmHWM"),
     }
 

@@ -1,5 +1,5 @@
-"""Measures a protected namespace with many topics in two one-node regions, each with a memory limit of 1 GiB. One topic in a
-hundred has a producer, and has just had a message. Writes `protected_topics.json` into DIRECTORY."""
+"""Measures a protected namespace with many topics in two one-node regions, each with a memory limit of 1 GiB. Some topics
+have a producer, and have just had a message. Writes `protected_topics.json` into DIRECTORY."""
 
 import argparse
 import json
@@ -28,7 +28,7 @@ def wait_until_ready(primary: Region, standby: Region) -> None:
     until("the standby is ready", lambda: geo(primary, "check", "--to", standby.name).returncode == 0, WAIT_SECONDS)
 
 
-def measure(east: Region, west: Region, count: int) -> dict[str, float]:
+def measure(east: Region, west: Region, count: int, active: int) -> dict[str, float]:
     until("the namespace is protected", lambda: geo(east, "protect", "--primary", "east", "--standby", "west").returncode == 0)
     with closing(TopicBatches(east, NAMESPACE)) as topics:
         fill_seconds = seconds_of(lambda: topics.fill(count))
@@ -37,13 +37,14 @@ def measure(east: Region, west: Region, count: int) -> dict[str, float]:
     check_seconds = seconds_of(lambda: wait_until_ready(east, west))
 
     with closing(TopicBatches(east, NAMESPACE)) as topics:
-        for numbers in batched(range(0, count, 100), BATCH_TOPICS, strict=False):
+        for numbers in batched(range(0, count, count // active), BATCH_TOPICS, strict=False):
             topics.open_producers(numbers)
             topics.publish(numbers)
         switchover = geo(east, "switchover", "--to", "west", "--pause", "9s", "-o", "json")
     assert switchover.returncode == 0, switchover
     figures = {
         "topics": count,
+        "topics with a producer": active,
         "created per second": count / fill_seconds,
         "geo check, s": check_seconds,
         "pause of the switchover, s": json.loads(switchover.stdout)["pauseMs"] / 1000,
@@ -60,13 +61,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path)
     parser.add_argument("--topics", type=int, default=300_000)
+    parser.add_argument("--active", type=int, default=3_000, help="topics with a producer during the switchover")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=options.directory) as data, ExitStack() as stack:
         regions = joined(data, "--memory-limit", "1G")
         for region in regions.values():
             stack.callback(region.kill)
-        figures = measure(regions["east"], regions["west"], options.topics)
+        figures = measure(regions["east"], regions["west"], options.topics, options.active)
     report(options.directory / "protected_topics.json", figures, GOALS)
 
 
