@@ -9,7 +9,6 @@
 mod eviction;
 mod regions;
 
-pub(crate) use eviction::spans_regions;
 pub use regions::peer_regions;
 
 use crate::TopicEnv;

@@ -17,7 +17,7 @@ use api::stats::{
     BacklogAgeScope, MetricsSource, SubscriptionBacklog, SubscriptionLag, SubscriptionMetrics, SubscriptionStats,
     SubscriptionTraffic, TopicMetrics, TopicStats, TopicStorage, TopicTraffic,
 };
-use base::{Mono, Now, Position, SubscriptionName, TopicName};
+use base::{Mono, NamespaceName, Now, Position, SubscriptionName, TopicName};
 use context::BrokerContext;
 use groups::GroupsSummary;
 use replicas::ReplicationSummary;
@@ -54,6 +54,13 @@ impl Idle {
 /// The broker itself uses its system topics, apart from those that only the host of a service reads. A group coordinator decides by itself.
 pub fn may_be_evicted(topic: &TopicName) -> bool {
     !topic.is_system() || ServiceTopic::is_state(topic)
+}
+
+/// The group coordinators of such a namespace exchange offsets, or wait for each other in a move. So they stay loaded.
+pub(crate) fn spans_regions(namespace: &NamespaceName, core: &BrokerContext) -> bool {
+    let directory = &core.directory;
+    let mut regions = directory.namespace(namespace).into_iter().flat_map(|policies| &policies.replication_clusters);
+    directory.primary(namespace).is_some() || regions.any(|region| region != directory.cluster_name())
 }
 
 /// The wall time at which the monotonic clock reaches `at`, rounded up.
@@ -152,7 +159,7 @@ impl Summary {
         core: &BrokerContext,
     ) -> bool {
         self.rules != shared.rules_for(settings, core)
-            || (name.is_group_coordinator() && crate::group_host::spans_regions(name.namespace(), core))
+            || (name.is_group_coordinator() && spans_regions(name.namespace(), core))
     }
 
     pub fn metrics(&self, name: TopicName, env: &TopicEnv<'_>) -> TopicMetrics {

@@ -5,8 +5,8 @@
 use super::{GroupHost, Namespace, State};
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::summary::Idle;
-use base::{NamespaceName, Now};
+use crate::summary::{Idle, spans_regions};
+use base::Now;
 use context::BrokerContext;
 use groups::{Coordinator, GroupsSummary};
 use std::time::Duration;
@@ -15,13 +15,6 @@ use std::time::Duration;
 const LOADED_TIME_MIN: Duration = Duration::from_secs(10);
 /// With more ledgers than this, a small table writes a snapshot when it is loaded.
 const LEDGERS_MAX: usize = 3;
-
-/// The coordinators of such a namespace exchange offsets, or wait for each other in a move. So they stay loaded.
-pub(crate) fn spans_regions(namespace: &NamespaceName, core: &BrokerContext) -> bool {
-    let directory = &core.directory;
-    let mut regions = directory.namespace(namespace).into_iter().flat_map(|policies| &policies.replication_clusters);
-    directory.primary(namespace).is_some() || regions.any(|region| region != directory.cluster_name())
-}
 
 /// Each load adds a ledger, and only a snapshot lets the log be trimmed. A table that is hardly written would never need one.
 pub(super) fn bound_ledgers(coordinator: &mut Coordinator, log: &TopicLog, core: &BrokerContext) {
