@@ -16,6 +16,9 @@ from services.state_fillers import Namespace
 
 APPLICATIONS: dict[str, Application] = {"group": group, "queue": queue, "session": session}
 CLIENTS = 16
+# Each topic is loaded ten minutes after its eviction, to ask for its group's offset, and again ten minutes later. The measurement
+# falls between those rounds if the tenants are created within eight minutes.
+SETTLE_SECONDS = 630
 
 
 def add_tenant(server: Server, applications: list[Application], number: int) -> None:
@@ -55,7 +58,7 @@ def main() -> None:
     parser.add_argument("directory", type=Path)
     parser.add_argument("--tenants", type=int, default=10_000)
     parser.add_argument("--kinds", nargs="*", choices=APPLICATIONS, default=list(APPLICATIONS))
-    parser.add_argument("--settle-seconds", type=float, default=120, help="from the last client to the measurement")
+    parser.add_argument("--settle-seconds", type=float, default=SETTLE_SECONDS, help="from the last client to the measurement")
     parser.add_argument("--seconds", type=float, default=60, help="of the measurement of CPU time")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
